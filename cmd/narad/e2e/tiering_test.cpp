@@ -1,5 +1,6 @@
 // Tiered topics through the binary, with a directory store and with MinIO.
 #include <gmock/gmock.h>
+#include <sys/stat.h>
 
 #include <boost/json.hpp>
 #include <filesystem>
@@ -93,6 +94,23 @@ TEST_F(TieredNode, DirectoryStore_ServesUploadedMessagesAlsoAfterTieringIsTurned
   EXPECT_THAT(edited.out, Not(HasSubstr("local_retention_ms")));
   EXPECT_THAT(cli({"topic", "info", "events"}).err, HasSubstr("uploads are turned off"));
   EXPECT_THAT(payloads(), ::testing::ElementsAre("old"));
+}
+
+// Opening a FIFO without a writer hangs, as a read from a dead NFS server does.
+TEST_F(TieredNode, DirectoryStoreHangs_SigtermStillEndsTheProcess) {
+  ASSERT_NO_FATAL_FAILURE(upload());
+  for (const auto& entry : std::filesystem::recursive_directory_iterator(directory / "store")) {
+    if (entry.path().extension() != ".seg") continue;
+    const std::string fifo = directory / "fifo";
+    ASSERT_EQ(::mkfifo(fifo.c_str(), 0600), 0);
+    std::filesystem::rename(fifo, entry.path());
+  }
+  node.kill9();
+  ASSERT_NO_FATAL_FAILURE(start());
+  (void)node.client().get("/v1/topics/events/consume?wait=1s");
+  const auto exit = node.terminate(30s);
+  ASSERT_TRUE(exit) << node.log();
+  EXPECT_EQ(exit->code, 0);
 }
 
 TEST_F(TieredNode, OfflineTools_CheckTheObjectsAndSalvageADownload) {

@@ -35,6 +35,7 @@ namespace narad::cli {
 namespace {
 
 constexpr int kExitBadConfig = 78;  // EX_CONFIG of sysexits.h
+constexpr Nanos kAbandonedJobsWait = std::chrono::seconds(2);
 
 LogLevel level_of(std::string_view name) {
   if (name == "debug") return LogLevel::debug;
@@ -326,7 +327,12 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   Serving serving(runtime, env, certificates, store_env, std::move(sources), std::move(greeting),
                   config.value(), std::move(node_options));
   serving.bad_config_status = bad_config_status;
-  return runtime.run(serve_until_stopped(serving));
+  const int status = runtime.run(serve_until_stopped(serving));
+  // The node has closed its files, and nothing awaits the remaining jobs. One that hangs on a
+  // directory store cannot be cancelled, and would block the runtime's destructor.
+  if (!runtime.wait_for_jobs(kAbandonedJobsWait))
+    env.process.exit(status, "a file operation hangs after the node has stopped");
+  return status;
 }
 
 constexpr std::int64_t kPortMax = 65'535;

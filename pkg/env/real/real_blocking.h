@@ -4,6 +4,7 @@
 //
 // A job on a stalled disk keeps its thread. So a job that has held up others for a second counts as
 // hung, and no longer towards the size of the pool, which grows to at most 256 threads.
+#include <chrono>
 #include <condition_variable>
 #include <cstdint>
 #include <deque>
@@ -22,6 +23,8 @@ class RealBlocking final : public Blocking {
   ~RealBlocking() override;
 
   void run(const char* name, UniqueFunction job, VoidHandler handler) override;
+  // Returns whether all jobs have ended within `limit`.
+  bool wait_until_idle(std::chrono::nanoseconds limit);
   // Waits for running jobs. Queued jobs, and any submitted later, are destroyed along with their
   // handlers. Call it on the loop's thread while the loop's io_context still exists. Idempotent.
   void stop();

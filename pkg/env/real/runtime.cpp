@@ -134,6 +134,8 @@ int Runtime::run(Task<int> main) {
   return code.value_or(kExitFailure);
 }
 
+bool Runtime::wait_for_jobs(Nanos limit) { return impl_->blocking.wait_until_idle(limit); }
+
 void Runtime::shutdown() { impl_->shutdown(); }
 
 void Runtime::set_log_level(LogLevel level) { impl_->log.set_level(level); }

@@ -51,6 +51,9 @@ class Runtime {
   // Runs the loop until `main` ends, and returns its result. If `main` throws, logs the exception
   // and returns kExitFailure. Other tasks stay suspended when run() returns. May be called again.
   int run(Task<int> main);
+  // Returns whether all blocking jobs have ended within `limit`. If not, shutdown() may never
+  // return.
+  bool wait_for_jobs(Nanos limit);
   // Waits for running jobs and destroys every suspended task. Nothing runs afterwards, but the Env
   // interfaces remain valid, so that objects which outlive their tasks (listeners, task groups) can
   // be destroyed before the runtime. The destructor calls it. Idempotent.
