@@ -32,6 +32,13 @@ UnixMillis wall_of(const Clock* clock) {
   return clock != nullptr ? clock->wall_millis() : UnixMillis(0);
 }
 
+// Returns 0 if the file is missing or damaged.
+Result<Offset> read_stored_hwm(FileSystem& fs, const std::string& path) {
+  const auto file = read_file(fs, path, 1u << 20);
+  if (!file && file.error().code() != Errc::not_found) return file.error();
+  return file ? decode_hwm_file(file.value()).value.value_or(HwmValue{}).hwm : Offset(0);
+}
+
 void shrink(Bytes& buffer) {
   if (buffer.capacity() > kBufferBytesKept) {
     Bytes().swap(buffer);
@@ -450,6 +457,7 @@ Result<void> SegmentedLog::repair() {
   padding_.forget();
   truncated_ = false;
   latched_.reset();
+  if (replicated_) hwm_on_disk_.reset();  // write_hwm() may have stored less
   ++stats_.fresh_copies;
   remake_view();
   return ok();
@@ -488,8 +496,13 @@ Result<void> SegmentedLog::write_hwm(bool clean) {
   value.hwm = std::min(committed(), hwm_);
   value.log = id_;
   value.clean = clean && committed() == hwm_;
-  if (committed() > hwm_) value.reached = committed();
   const std::string name = join_path(directory_, kHwmName);
+  if (replicated_ && latched_) {
+    // Its tail may not be durable, and the next open would not rewrite what `hwm` covers.
+    NARAD_TRY(const Offset stored, read_stored_hwm(fs_, name));
+    value.hwm = std::min(value.hwm, std::max(stored, active_.base));
+  }
+  if (committed() > value.hwm) value.reached = committed();
   ++hwm_sequence_;
   const auto in_place = [&]() -> Result<void> {
     NARAD_TRY(auto file, fs_.open(name, OpenMode::read_write));

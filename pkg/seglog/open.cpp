@@ -9,6 +9,7 @@
 #include "pkg/seglog/fresh_copy.h"
 #include "pkg/seglog/log.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/rewrite.h"
 #include "pkg/seglog/scan.h"
 #include "pkg/seglog/segment_age.h"
 
@@ -294,6 +295,15 @@ class SegmentedLog::Opener {
     return options;
   }
 
+  // Whether a sync is known to have stored this frame and all before it. A segment gets its name
+  // after its first frame is synced, and `hwm` covers only synced records. A marker at that offset
+  // may have been written later. Acks prove nothing here, because another replica may have served
+  // the records.
+  bool is_known_durable(const ScanItem& item) const {
+    if (item.kind != ScanItem::Kind::frame) return false;
+    return item.at == 0 || (hwm_ && item.from < hwm_->hwm && item.to <= hwm_->hwm);
+  }
+
   Result<RecoveryPlan> scan_active(File& file, Offset verify_from) {
     const SegmentInfo& active = segments_.back();
     OriginTable table;
@@ -307,10 +317,12 @@ class SegmentedLog::Opener {
     SegmentScanner scanner(source, scan_options(active, verify_from));
     Recovery recovery(active.base, persisted_, std::move(table), last_commit, options_.replicated);
     std::optional<UnixMillis> first_commit;
+    durable_bytes_ = 0;
     while (true) {
       NARAD_TRY(bool more, scanner.next());
       if (!more) break;
       const ScanItem& item = scanner.item();
+      if (is_known_durable(item)) durable_bytes_ = item.at + item.bytes;
       if (!first_commit && item.kind == ScanItem::Kind::frame && !item.header.is_control())
         first_commit = item.header.commit_time;
       NARAD_TRY(recovery.feed(item, log_->id_));
@@ -428,7 +440,10 @@ class SegmentedLog::Opener {
     active.bytes = plan.keep_bytes;
     auto copied = copy_fresh(fs_, *log_->file_, 0, active.bytes, fresh, path_of(active.base),
                              active.mtime, log_->id_);
-    if (!copied && is_disk_full(copied.error())) return open_latched(active, plan, copied.error());
+    if (!copied && is_disk_full(copied.error())) {
+      return options_.replicated ? recover_in_place(active, plan)
+                                 : open_latched(active, plan, copied.error());
+    }
     NARAD_TRY(BlockDigester digester, std::move(copied));
     NARAD_TRY(log_->file_, fs_.open(path_of(active.base), OpenMode::read_write));
     activate(active, plan);
@@ -443,6 +458,24 @@ class SegmentedLog::Opener {
     return ok();
   }
 
+  // Recovers a replica without the copy. It must take markers and seals on a full disk, or its
+  // partition could free nothing. A log with one copy does not do this, because no other replica
+  // could replace a tail that a power failure damages during the write.
+  Result<void> recover_in_place(const SegmentInfo& active, const RecoveryPlan& plan) {
+    const std::string path = path_of(active.base);
+    // The copy may have failed after its rename.
+    NARAD_TRY(log_->file_, fs_.open(path, OpenMode::read_write));
+    // Proof: only padding follows, or bytes that are durable in the .cut file.
+    const Result<void> rewritten = rewrite_tail(
+        fs_, path, {std::min(durable_bytes_, active.bytes), active.bytes}, active.mtime);
+    if (!rewritten && is_disk_full(rewritten.error())) {  // as on a copy-on-write file system
+      return open_latched(active, plan, rewritten.error());
+    }
+    NARAD_TRY(rewritten);
+    activate(active, plan);
+    return log_->write_hwm(false);
+  }
+
   // Opens the log latched because the disk has no space for the copy. Consumers are served from the
   // old file, since consuming the backlog is how an operator frees space. No commit is acknowledged
   // until repair() has made the copy, so senders keep their records.
@@ -451,6 +484,7 @@ class SegmentedLog::Opener {
     (void)fs_.set_mtime(path_of(active.base), active.mtime);  // which repair() keeps
     activate(active, plan);
     log_->rolling_ = plan.seal;
+    log_->clean_on_disk_ = true;  // `hwm` may be too high, so the first write must replace it
     log_->latch(why, "not enough disk space to recover it after an unclean shutdown");
     return ok();
   }
@@ -486,6 +520,8 @@ class SegmentedLog::Opener {
   Offset persisted_{0};
   Offset start_{0};  // by the highest file with kStartSuffix
   Offset end_{0};    // of the last intact frame that is kept
+
+  std::uint64_t durable_bytes_ = 0;  // of the active segment, by is_known_durable()
 };
 
 Result<std::unique_ptr<SegmentedLog>> SegmentedLog::open(FileSystem& fs, OpenOptions options) {

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
+
 #include "pkg/seglog/full_disk.h"
 #include "pkg/seglog/sums.h"
 #include "pkg/seglog/test_log.h"
@@ -251,6 +253,152 @@ TEST_F(ReplicatedLog, BatchThatKeepsTheMark_SkipsDuplicatesAndHidesNoEarlierReco
   EXPECT_EQ(owner.log->stage({batch}, UnixMillis(0)).value().front().appended, 1u);
   owner.log->publish();
   EXPECT_EQ(testing::append(*owner.log, testing::recs(2, 7, 8)).value().appended, 2u);
+}
+
+// A replica whose disk has less room than its active segment takes.
+class ReplicaWithoutRoom : public ::testing::Test {
+ protected:
+  void SetUp() override { begin(1); }
+
+  // Stores 40 as the high watermark, and appends three more records.
+  void begin(std::uint64_t seed) {
+    replica.log.reset();
+    replica.fs = testing::new_disk(seed);
+    ASSERT_TRUE(open());
+    ASSERT_TRUE(replica.log->append_marker(RaftIndex(5)));
+    ASSERT_TRUE(testing::append(*replica.log, testing::recs(1, 1, 40, 200)));
+    replica.log->set_committed(Offset(40));
+    ASSERT_TRUE(replica.log->persist_hwm());
+    committed = replica.log->view()->end();
+    ASSERT_TRUE(testing::append(*replica.log, testing::recs(1, 41, 43, 200)));
+    replica.fs->faults.capacity_bytes = replica.fs->used_bytes() + 6000;
+  }
+
+  Result<void> open() {
+    replica.log.reset();
+    SegmentedLog::OpenOptions how = testing::options();
+    how.replicated = true;
+    NARAD_TRY(replica.log, SegmentedLog::open(*replica.fs, how));
+    return ok();
+  }
+
+  // Leaves records 44 to 46 in the page cache, where no later sync may find them.
+  void kill_after_failed_sync() {
+    replica.fs->fail_call(sim::FsCall::sync, 1, false, EIO, ".log");
+    replica.fs->fail_call(sim::FsCall::truncate, 1);
+    ASSERT_FALSE(testing::append(*replica.log, testing::recs(1, 44, 46, 200)));
+    replica.log.reset();
+    replica.fs->clear_failures();
+    replica.fs->process_restart();
+  }
+
+  // Opens the log, which must then have `records` durable records, and take a marker and a seal.
+  void expect_writable(std::uint64_t records) {
+    ASSERT_TRUE(open());
+    ASSERT_FALSE(replica.log->latched()) << replica.log->latched()->text();
+    EXPECT_TRUE(replica.fs->durable_bytes(segment) == replica.fs->seen_bytes(segment));
+    EXPECT_EQ(replica.fs->unsynced_names(), 0u);
+    testing::expect_content(*replica.fs, *replica.log, testing::recs(1, 1, records, 200));
+    EXPECT_TRUE(replica.log->append_marker(RaftIndex(20)));
+    EXPECT_TRUE(replica.log->seal());
+  }
+
+  const std::string segment = testing::file_path(Offset(0));
+  ReplicaLog replica;
+  Position committed;
+};
+
+TEST_F(ReplicaWithoutRoom, ClosedWithAnUncommittedTail_OpensWritableAndKeepsItsAge) {
+  ASSERT_TRUE(replica.log->close());
+  const UnixMillis written = replica.fs->stat(segment).value().mtime;
+  expect_writable(43);
+  EXPECT_EQ(replica.log->committed(), Offset(40));
+  EXPECT_EQ(replica.fs->stat(segment).value().mtime, written);
+}
+
+TEST_F(ReplicaWithoutRoom, ClosedWhileBehind_OpensWritable) {
+  replica.log->set_committed(Offset(50));
+  ASSERT_TRUE(replica.log->close());
+  expect_writable(43);
+  EXPECT_EQ(replica.log->committed(), Offset(50));
+}
+
+TEST_F(ReplicaWithoutRoom, Cut_OpensWritable) {
+  ASSERT_TRUE(replica.log->close());
+  ASSERT_TRUE(cut_log(*replica.fs, testing::kDir, committed));
+  expect_writable(40);
+}
+
+TEST_F(ReplicaWithoutRoom, WithdrawnAboveTheWatermark_OpensWritable) {
+  const Position kept = replica.log->view()->end();
+  ASSERT_TRUE(testing::append(*replica.log, testing::recs(1, 44, 46, 200)));
+  ASSERT_TRUE(withdraw_tail(*replica.fs, testing::kDir, *replica.log, kept));
+  expect_writable(43);
+}
+
+TEST_F(ReplicaWithoutRoom, TornTail_IsKeptInTheCutFile) {
+  const std::uint64_t bytes = replica.log->view()->active.bytes;
+  ASSERT_TRUE(replica.fs->corrupt(segment, bytes - 1, std::byte{1}));
+  expect_writable(40);
+  EXPECT_EQ(replica.fs->seen_size(testing::file_path(Offset(0), kReplicaCutSuffix)),
+            bytes - committed.byte);
+}
+
+TEST_F(ReplicaWithoutRoom, KilledAfterAFailedSync_MakesWhatItShowsDurable) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    begin(seed);
+    kill_after_failed_sync();
+    expect_writable(46);
+  }
+}
+
+TEST_F(ReplicaWithoutRoom, AnyCallOfTheOpeningFails_TheNextMakesEverythingDurable) {
+  for (const int error : {EIO, ENOSPC}) {
+    for (std::uint64_t n = 1;; ++n) {
+      SCOPED_TRACE(cat("error ", error, " at call ", n));
+      begin(n);
+      kill_after_failed_sync();
+      replica.fs->fail_call(sim::FsCall::any, n, false, error);
+      (void)open();
+      if (!replica.fs->failure_fired()) break;
+      replica.fs->clear_failures();
+      expect_writable(46);
+    }
+  }
+}
+
+TEST_F(ReplicaWithoutRoom, NoRoomEvenToOverwrite_StoresNoWatermarkOverTheTail) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    begin(seed);
+    kill_after_failed_sync();
+    replica.fs->fail_call(sim::FsCall::pwrite, 1, true, ENOSPC, ".log");
+    ASSERT_TRUE(open());
+    ASSERT_TRUE(replica.log->latched());
+    replica.log->set_committed(Offset(46));
+    ASSERT_TRUE(replica.log->persist_hwm());
+    ASSERT_FALSE(replica.log->close());
+    replica.fs->clear_failures();
+    expect_writable(46);
+    EXPECT_EQ(replica.log->committed(), Offset(46));
+  }
+}
+
+// A disk that garbles a sector while it is overwritten can cost the tail, but nothing before it.
+TEST_F(ReplicaWithoutRoom, PowerCutAtAnyStepOfTheOpening_LosesOnlyWhatTheDiskGarbles) {
+  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+    const bool garbles = seed % 2 == 0;
+    for (std::uint64_t n = 1;; ++n) {
+      SCOPED_TRACE(cat("seed ", seed, ", step ", n));
+      begin(seed * 100 + n);
+      replica.fs->faults.cut_garbage = garbles ? 1 : 0;
+      replica.fs->cut_power_at(replica.fs->ops() + n, {}, sim::SimFs::Cut::during_call);
+      if (open() && !replica.fs->frozen()) break;
+      replica.log.reset();
+      replica.fs->power_cycle();
+      ASSERT_TRUE(open());
+      expect_writable(garbles && replica.log->hwm() == Offset(40) ? 40 : 43);
+    }
+  }
 }
 
 }  // namespace

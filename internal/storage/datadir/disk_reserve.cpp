@@ -94,7 +94,12 @@ class DiskReserve::SegmentFile final : public ReservedFile {
 
   Result<std::size_t> pwrite(ByteView bytes, std::uint64_t offset) override {
     if (!seglog::are_control_frames(bytes)) {
-      NARAD_TRY(reserve_.check_room_for_records(path_, bytes.size()));
+      const Result<void> room = reserve_.check_room_for_records(path_, bytes.size());
+      if (!room) {
+        // Recovery and repair overwrite records, which takes no space.
+        NARAD_TRY(const std::uint64_t size, file_->size());
+        if (offset + bytes.size() > size) return room.error();
+      }
       return file_->pwrite(bytes, offset);
     }
     // The rest of a short write would not be recognised.

@@ -57,6 +57,18 @@ TEST_F(Reserve, DiskIsFull_MarkerGetsAPieceAndRecordsNotItsRest) {
   EXPECT_TRUE(write_all(*segment.value(), as_bytes("x"), marker.size()));
 }
 
+TEST_F(Reserve, InUse_RecordsCanBeOverwrittenButNotExtended) {
+  ASSERT_EQ(reserve.refill({"/data"}).held, kReserve);
+  ASSERT_TRUE(replace_file(fs, "/data/topics/0.log", as_bytes("records")));
+  fill_up(fs);
+  ASSERT_TRUE(replace_file(reserve, "/data/state", as_bytes("x")));
+  const auto segment = reserve.open("/data/topics/0.log", OpenMode::read_write);
+  EXPECT_TRUE(write_all(*segment.value(), as_bytes("records"), 0));
+  const Result<void> extended = write_all(*segment.value(), as_bytes("records"), 1);
+  ASSERT_FALSE(extended);
+  EXPECT_TRUE(is_disk_full(extended.error()));
+}
+
 TEST_F(Reserve, UsedUp_WritesFailAndItReturnsWhenThereIsRoom) {
   ASSERT_EQ(reserve.refill({"/data"}).held, kReserve);
   fill_up(fs);
