@@ -1,7 +1,7 @@
 #pragma once
 // Binary bodies of the calls between brokers: commits from dispatchers, long-poll notifications,
 // and the consume, settle, replay and stats requests that a node forwards to a partition's owner.
-// Pure. The calls are listed in docs/internals/peer-protocol.md.
+// Pure. The calls are listed in internal/core/wire/routes.md.
 //
 // Every body begins with a version byte. Numbers are LEB128 or little-endian, and strings have a
 // length prefix. Bytes after the known fields are ignored, so that a later release can add fields.

@@ -1,6 +1,6 @@
 #pragma once
 // The JSON bodies in which a node asks the owner of a topic's partitions for their offsets or for
-// the lag of their fan-out cursors. Pure. See docs/internals/peer-protocol.md for the routes.
+// the lag of their fan-out cursors. Pure. See internal/core/wire/routes.md for the routes.
 //
 // The decoders ignore unknown fields. Any other problem returns invalid_argument naming the field.
 #include <cstdint>

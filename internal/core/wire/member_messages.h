@@ -1,6 +1,6 @@
 #pragma once
 // JSON bodies of the membership calls: identity probe (who), join, heartbeat and their refusals.
-// Pure. The routes are listed in docs/internals/peer-protocol.md.
+// Pure. The routes are listed in internal/core/wire/routes.md.
 //
 // Decoders check sizes before storing values and ignore unknown fields, because a newer release may
 // send more. Any other problem returns invalid_argument naming the field. Golden file:

@@ -1,7 +1,7 @@
 #pragma once
 // JSON bodies of the partition transfer between the destination and the source (the owner) of a
 // move. Segment bytes are sent raw. Pure. See docs/internals/moves.md, and
-// docs/internals/peer-protocol.md for the routes.
+// internal/core/wire/routes.md for the routes.
 //
 // Decoders check sizes before storing values and ignore unknown fields, because a newer release may
 // send more. Any other problem returns invalid_argument naming the field. Fields that an older

@@ -2,7 +2,7 @@
 // JSON bodies of the calls behind operator commands: the facts that only the leader has (each
 // member's heartbeat age, drain status and capacity), the outcome of a rebalance pass, a node's
 // quarantined copies, and the removal of a Raft server. Pure. The routes are listed in
-// docs/internals/peer-protocol.md.
+// internal/core/wire/routes.md.
 //
 // Decoders check sizes before storing values and ignore unknown fields, because a newer release may
 // send more. Any other problem returns invalid_argument naming the field. Golden file:

@@ -1,6 +1,6 @@
 #pragma once
 // The JSON body in which a node tells other members how much it has stored durably, and in which
-// they return that to its next process. Pure. See docs/internals/peer-protocol.md for the routes.
+// they return that to its next process. Pure. See internal/core/wire/routes.md for the routes.
 //
 // The decoder ignores unknown fields. Any other problem returns invalid_argument naming the field.
 #include <cstdint>

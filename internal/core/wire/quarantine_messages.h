@@ -1,6 +1,6 @@
 #pragma once
 // JSON bodies of the call that salvages or removes a quarantined copy. Pure. The route is listed in
-// docs/internals/peer-protocol.md.
+// internal/core/wire/routes.md.
 //
 // Decoders check sizes before storing values and ignore unknown fields. Any other problem returns
 // invalid_argument naming the field. Golden file: testdata/wire/quarantine_messages.ndjson.

@@ -1,7 +1,7 @@
 #pragma once
 // The server side of the peer routes for moves: listings, chunks, digests and freezes of partitions
 // that this node owns; reports on its incoming moves and quarantined copies; and, on the leader, a
-// member's heartbeat age. The client side is remote_source.h. docs/internals/peer-protocol.md lists
+// member's heartbeat age. The client side is remote_source.h. internal/core/wire/routes.md lists
 // the routes with their lanes and deadlines.
 #include <functional>
 #include <string>
