@@ -1,7 +1,8 @@
 #pragma once
 // Functions that replace a file with a new, synced one. After a failed sync, or after a process
 // crash, the page cache can hold bytes that are not on the disk and that no later sync will write.
-// Copying them to a new file is the only way to make them durable. These functions block.
+// Only writing them again makes them durable, and a new file puts no old byte at risk. These
+// functions block.
 #include <memory>
 #include <string>
 

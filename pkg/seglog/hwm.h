@@ -18,8 +18,8 @@ struct HwmValue {
   Offset hwm{0};
   LogId log{0};
   bool clean = false;
-  // Only for a replica whose log ends too early: the high watermark that the partition is known to
-  // have reached. It follows the other fields as a u64, unless it is 0.
+  // Only for a replica whose log ends too early or is latched: the high watermark that the
+  // partition is known to have reached. It follows the other fields as a u64, unless it is 0.
   Offset reached{0};
   friend bool operator==(const HwmValue&, const HwmValue&) = default;
 };

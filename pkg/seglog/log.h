@@ -18,7 +18,7 @@
 // A failed sync or truncation "latches" the log, because the file can no longer be trusted: stage()
 // fails until repair() has copied the active segment, up to the high watermark, to a new file.
 // Views and reads keep working. A log also opens latched if the disk lacks space for the copy that
-// recovery makes.
+// recovery makes, unless it is replicated and can rewrite its tail in place (rewrite.h).
 //
 // For a replicated log, hwm() is only the end of what this replica has synced. Its caller tells it
 // which records are committed, and the `hwm` file stores that offset.
@@ -317,6 +317,7 @@ class SegmentedLog {
 
   std::uint64_t hwm_sequence_ = 0;
   std::optional<Offset> hwm_on_disk_;  // committed() as last stored
+  // `hwm` must be written before a segment is: it has the clean mark, or the log opened latched.
   bool clean_on_disk_ = false;
   bool hwm_rewrite_ = false;  // a slot's write or sync failed: replace the whole file
 
