@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/cluster/membership/peer_clocks.h"
 #include "internal/core/model/feature_level.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -14,15 +15,23 @@ using wire::Refused;
 
 namespace {
 
-// A leader before release 0.14.0 sends no bounds, but only the time that a majority of the clocks
-// have reached. One fast clock cannot advance that, so it is a lower bound. One slow clock can
-// delay it, so the machine's clock is the upper bound. Below kClientsFeatureLevel, the leader may
-// be so old that it sends its own clock's time, which proves nothing.
-TimeBounds time_bounds_of(const wire::HeartbeatAnswer& answer, UnixMillis machine,
-                          const metastore::State& state) {
-  if (answer.earliest != UnixMillis(0) || state.feature_level < kClientsFeatureLevel)
-    return {answer.earliest, answer.latest};
-  return {answer.wall, std::max(answer.wall, machine)};
+constexpr std::size_t kPeerClocksMax = 4;
+
+// Returns the members whose clocks this node must read itself, because the leader is too old to
+// send the bounds of the time.
+std::vector<std::string> clocks_to_read(const metastore::State& state, const std::string& leader,
+                                        const std::string& self) {
+  const metastore::Member* row = state.members.find(leader);
+  if (leader == self || row == nullptr || row->feature_level == 0 ||
+      row->feature_level >= kMachineFaultsFeatureLevel)
+    return {};
+  std::vector<std::string> nodes{leader};
+  state.members.for_each([&](const std::shared_ptr<const metastore::Member>& member) {
+    if (member->id != leader && member->id != self && nodes.size() < kPeerClocksMax &&
+        member->status == metastore::MemberStatus::alive)
+      nodes.push_back(member->id);
+  });
+  return nodes;
 }
 
 }  // namespace
@@ -149,15 +158,21 @@ Task<bool> Heartbeater::beat(std::string leader) {
   answered.wall = answer.wall;
   answered.latest = answer.latest;
   answered.received_boot = env_.clock.boot();
-  if (clock_ != nullptr) {
-    clock_->heard(answered.sent_boot,
-                  time_bounds_of(answer, clock_->machine().wall_millis(), *consensus_.view()));
-  }
+  if (clock_ != nullptr) clock_->heard(answered.sent_boot, {answer.earliest, answer.latest});
   last_ = answered;
   trouble_.clear();
   failures_ = 0;
   unknown_ = replaced_ = false;
   changed_.notify_all();
+  if (clock_ == nullptr || answer.earliest != UnixMillis(0)) co_return true;
+  std::vector<std::string> nodes = clocks_to_read(*consensus_.view(), leader, self);
+  if (const auto bounds = co_await read_peer_clocks(env_, caller_, *clock_, std::move(nodes))) {
+    answered.latest = bounds->latest;
+    answered.received_boot = env_.clock.boot();
+    clock_->heard(answered.received_boot, *bounds);
+    last_ = answered;
+    changed_.notify_all();
+  }
   co_return true;
 }
 

@@ -5,6 +5,7 @@
 
 #include "internal/cluster/membership/world_for_test.h"
 #include "internal/core/model/feature_level.h"
+#include "internal/core/wire/move_messages.h"
 
 namespace narad::cluster {
 namespace {
@@ -17,7 +18,11 @@ class OlderLeader : public ::testing::Test, public peer::Caller {
   void SetUp() override {
     ASSERT_TRUE(world.form());
     world.raft_group.elect("n1");
-    set_level(kOrderingFeatureLevel);
+    metastore::State& state = world.raft_group.state;
+    auto leader = std::make_shared<metastore::Member>(*state.members.find("n1"));
+    state.feature_level = leader->feature_level = kOrderingFeatureLevel;
+    state.members.put(std::move(leader));
+    world.raft_group.tell_all();
     testing::TestNode& n = world.node("n2");
     clock.emplace(n.env.clock);
     heartbeater.emplace(
@@ -29,11 +34,19 @@ class OlderLeader : public ::testing::Test, public peer::Caller {
   }
   void TearDown() override { world.kill("n2"); }
 
-  Task<Result<http::Response>> call(std::string, peer::Lane, peer::Call, Nanos) override {
+  Task<Result<http::Response>> call(std::string node, peer::Lane, peer::Call call, Nanos) override {
+    if (node == "n3" && is_n3_down) co_return Error(Errc::unavailable, "it is down");
+    if (call.target == "/peer/v1/moves") {
+      wire::MoveReports report;
+      report.host = {UnixMillis((true_time() + (node == "n3" ? error_of_n3 : 0s)) / 1ms)};
+      co_return http::json_response(200, wire::encode(report));
+    }
     wire::HeartbeatAnswer answer;
     answer.term = world.raft_group.term;
     answer.leader = "n1";
-    answer.wall = UnixMillis((true_time() + reported_error) / 1ms);
+    // Of two clocks, it reports the slower.
+    const Nanos own = is_n3_down ? clock->machine().wall() : true_time();
+    answer.wall = UnixMillis(std::min(true_time(), own) / 1ms);
     co_return http::json_response(200, wire::encode(answer));
   }
   bool tell(const std::string&, peer::Lane, std::string_view, std::string_view) override {
@@ -43,10 +56,6 @@ class OlderLeader : public ::testing::Test, public peer::Caller {
     co_return Error(Errc::unavailable, "not used");
   }
 
-  void set_level(std::uint64_t level) {
-    world.raft_group.state.feature_level = level;
-    world.raft_group.tell_all();
-  }
   Nanos true_time() { return world.machine("n1").clock().wall(); }
   void step(Nanos by) { world.machine("n2").clock().step_wall(by); }
   Nanos error_after(Nanos time) {
@@ -55,7 +64,8 @@ class OlderLeader : public ::testing::Test, public peer::Caller {
   }
 
   testing::World world{3};
-  Nanos reported_error = 0s;
+  Nanos error_of_n3 = 0s;
+  bool is_n3_down = false;
   std::optional<NodeClock> clock;
   std::optional<Heartbeater> heartbeater;
 };
@@ -74,17 +84,31 @@ TEST_F(OlderLeader, StepsOfTheOwnClock_AreIgnored) {
   EXPECT_LT(error_after(1min), 2s);
 }
 
-// A new leader that has heard only two of three members reports the slower clock.
-TEST_F(OlderLeader, SlowClockOfAnotherMember_ChangesNothing) {
+TEST_F(OlderLeader, WrongClockOfAnotherMember_ChangesNothing) {
+  for (const Nanos error : {Nanos(-24h), Nanos(24h)}) {
+    error_of_n3 = error;
+    EXPECT_LT(error_after(1min), 2s);
+  }
+}
+
+TEST_F(OlderLeader, ThatReportsThisNodesSlowClock_IsNotFollowed) {
   world.sim.run_for(1s);
-  reported_error = -24h;
+  is_n3_down = true;
+  step(-24h);
   EXPECT_LT(error_after(1min), 2s);
 }
 
-TEST_F(OlderLeader, ThatMayReportItsOwnFastClock_IsNotFollowed) {
-  set_level(kBaseFeatureLevel);
-  reported_error = 24h;
-  EXPECT_LT(error_after(1min), 2s);
+// The later time keeps this node's files from looking old once its clock is corrected.
+TEST_F(OlderLeader, SlowClockFromTheStartAndOneOther_TheLaterTimeIsKnown) {
+  is_n3_down = true;
+  step(-2h);
+  world.sim.run_for(1s);
+  EXPECT_FALSE(clock->is_confirmed());
+  EXPECT_GT(heartbeater->last().value().latest, UnixMillis((true_time() - 2s) / 1ms));
+}
+
+TEST_F(OlderLeader, OwnClockDrifts_TheErrorStaysBounded) {
+  for (int i = 0; i < 20; ++i, step(1s)) EXPECT_LT(error_after(5s), 4s);
 }
 
 }  // namespace
