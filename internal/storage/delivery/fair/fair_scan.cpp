@@ -9,11 +9,12 @@
 namespace narad::delivery {
 namespace {
 
-// Consumers wait for a scan of the disk until it is this old, so that a small backlog is served
-// fairly from its first message on.
+// Consumers wait for a scan until it is this old, so that a small backlog is served fairly from its
+// first message on. They wait no longer, because the topic's other partitions wait with them.
 constexpr Nanos kScanHeadStart = std::chrono::milliseconds(100);
-// The same for a scan that begins in the object store while nothing is ready.
-constexpr Nanos kStoreHeadStart = std::chrono::seconds(1);
+// The same for a scan that has found nothing, or that begins in the object store while nothing is
+// ready.
+constexpr Nanos kLongHeadStart = std::chrono::seconds(1);
 // The scan reads the object store, and repeats a failed read, for this long after a client's call.
 constexpr Nanos kKeysWantedTime = std::chrono::minutes(1);
 constexpr Nanos kScanRetryPause = std::chrono::milliseconds(100);
@@ -71,7 +72,8 @@ void FairSelector::follow_log() {
   accept(scan_without_reading());
   if (!may_scan()) return;
   const bool begins_in_store = scanned_ < state_.source->bounds().local && !has_ready();
-  head_start_until_ = state_.now() + (begins_in_store ? kStoreHeadStart : kScanHeadStart);
+  scan_began_at_ = state_.now();
+  head_start_until_ = scan_began_at_ + (begins_in_store ? kLongHeadStart : kScanHeadStart);
   is_scanning_ = true;
   scan_failure_.reset();
   state_.tasks.spawn("delivery: scan keys", scan_backlog());
@@ -164,19 +166,20 @@ bool FairSelector::awaits_scan() const {
 
 Task<Result<void>> FairSelector::await_scan(Deadline deadline) {
   while (awaits_scan() && !deadline.passed(state_.env) && !state_.closing) {
-    Nanos wait = deadline.left(state_.env);
-    if (has_ready()) {
-      wait = std::min(wait, head_start_until_ - state_.now());
-    } else if (room() == 0 || next_to_identify()) {
-      break;
-    } else if (scan_failure_) {
-      co_return state_.read_error(*scan_failure_);
-    } else if (!keys_ || keys_->limits() == 0) {
-      // The consumer tries other partitions meanwhile. A long scan behind a limited key would look
-      // like a store that does not answer.
-      if (const auto fetched = state_.try_prefetch(scanned_); !fetched)
-        co_return state_.read_error(fetched.error());
+    Nanos until = head_start_until_;
+    if (!has_ready()) {
+      if (room() == 0 || next_to_identify()) break;
+      if (scan_failure_) co_return state_.read_error(*scan_failure_);
+      // A long scan behind a limited key must not look like a store that does not answer.
+      if (!keys_ || keys_->limits() == 0) {
+        // The consumer tries other partitions meanwhile.
+        if (const auto fetched = state_.try_prefetch(scanned_); !fetched)
+          co_return state_.read_error(fetched.error());
+        until = scan_began_at_ + kLongHeadStart;
+      }
     }
+    const Nanos wait = std::min(until - state_.now(), deadline.left(state_.env));
+    if (wait <= Nanos(0)) break;  // the scan wakes the waiting consumers when it finds a record
     (void)co_await scan_advanced_.wait_for(wait);
   }
   co_return ok();
@@ -240,10 +243,13 @@ Task<Result<void>> FairSelector::learn_keys(std::size_t records_max) {
     catch_up();
     const std::optional<Offset> next = next_to_identify();
     if (!next || state_.closing) co_return ok();
+    const Nanos began = identifying_since_.value_or(state_.now());
     const Result<void> read = co_await identify(*next, kReadRecords);
+    identifying_since_ = next_to_identify() ? std::optional(began) : std::nullopt;
     if (keys_ && keys_->ready() > 0) co_return ok();
     if (!read) co_return state_.read_error(read.error());
-    if (deadline.passed(state_.env)) break;
+    // These reads have one head start too. After it, each consume makes one of them.
+    if (state_.now() >= began + kScanHeadStart || deadline.passed(state_.env)) break;
     co_await yield(state_.env);
   }
   state_.offered = 0;  // so that a waiting consumer goes on

@@ -233,8 +233,8 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
   const bool counts_turns = options.fair == FairTerms();
   out.keeps_order = true;
   while (out.leases.size() < count && parked.size() <= kParkedKeysMax) {
-    const bool by_age = counts_turns ? parked.empty() && ranked_leases_ + 1 >= kOldestEvery
-                                     : options.fair.oldest_first;
+    const bool by_age =
+        counts_turns ? parked.empty() && keys_->is_turn_of_oldest() : options.fair.oldest_first;
     const std::optional<FairTable::Choice> choice = next_choice(options.fair, by_age);
     if (!choice) break;
     // A key that waits for the object store holds up no other.
@@ -245,7 +245,7 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
       continue;
     }
     keys_->lease(*choice, expiry, out.leases);
-    if (counts_turns) ranked_leases_ = by_age ? 0 : ranked_leases_ + 1;
+    if (counts_turns) keys_->count_turn(choice->offset, by_age);
   }
   for (const std::uint64_t key : parked) keys_->park(key, false);
   plain_leases_ += out.leases.size();

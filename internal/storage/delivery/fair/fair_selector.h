@@ -68,6 +68,7 @@ class FairSelector final : public Selector {
   Task<Result<KeyScan>> read_tenants(Offset from, std::uint32_t records_max);
   bool has_ready() const;
   bool awaits_scan() const;
+  // Waits for the rest of the scan's head start. Errors: those that keep it from finding a record.
   Task<Result<void>> await_scan(Deadline deadline);
   std::optional<Offset> next_to_identify() const;
   std::vector<Offset> unidentified_leases() const;
@@ -86,18 +87,19 @@ class FairSelector final : public Selector {
 
   std::unique_ptr<FairTable> keys_;  // null while all scanned records are plain
   MemoryShare memory_;
-  std::uint32_t ranked_leases_ = 0;  // since the last one that went to the oldest record
-  std::uint64_t plain_leases_ = 0;   // since the table last had tenants
+  std::uint64_t plain_leases_ = 0;  // since the table last had tenants
   std::optional<Nanos> plain_served_at_;
 
   Offset scanned_{0};
   std::uint64_t scans_ = 0;  // counts forget_log(), which makes a read in progress outdated
   bool is_scanning_ = false;
+  Nanos scan_began_at_{0};
   Nanos head_start_until_{0};
   Nanos keys_wanted_until_{0};
   std::optional<Error> scan_failure_;  // of its last read
   Event scan_advanced_;
   Mutex identifying_;
+  std::optional<Nanos> identifying_since_;  // while some free records are unread
   Nanos table_began_at_{0};
   Nanos identifies_leases_at_{0};  // not before, because a read has failed
 };

@@ -87,6 +87,55 @@ TEST_F(FairDelivery, Batch_HasPrioritiesInOrderAndEveryTenthIsTheOldest) {
   EXPECT_EQ(offsets(13), (Offsets{3, 4, 5, 6, 7, 8, 9, 10, 11, 0, 12, 2, 1}));
 }
 
+TEST_F(FairDelivery, BatchesCutByBytes_EveryTenthDeliveryIsTheOldest) {
+  begin();
+  commit(2, "low", with_priority("5"));
+  commit(40, "high", with_priority("1"));
+  options.bytes_max = 1;
+  Offsets served;
+  for (int i = 0; i < 20; ++i) {
+    const Lease lease = take(10).at(0);
+    served.push_back(lease.offset.value());
+    ack(lease);
+  }
+  EXPECT_EQ(served,
+            (Offsets{2, 3, 4, 5, 6, 7, 8, 9, 10, 0, 11, 12, 13, 14, 15, 16, 17, 18, 19, 1}));
+}
+
+TEST_F(FairDelivery, BatchesCutByBytes_RetriesAndNewRecordsTakeTurns) {
+  for (const bool oldest_first : {false, true}) {
+    const std::uint64_t at = data.payloads.size();
+    begin();
+    commit(20, "a");
+    options.fair = {};
+    options.bytes_max = 1U << 20U;
+    for (const Lease& lease : take(3)) delivery->nack(lease);
+    options.fair = {{kDefaultPriority, 100}, oldest_first};
+    options.bytes_max = 1;
+    Offsets served;
+    for (int i = 0; i < 8; ++i) {
+      const Lease lease = take(6).at(0);
+      served.push_back(lease.offset.value() - at);
+      (void)(served.back() < 3 ? delivery->nack(lease) : ack(lease));
+    }
+    EXPECT_EQ(served, (Offsets{0, 3, 1, 4, 2, 5, 0, 6})) << oldest_first;
+    ASSERT_TRUE(delivery->purge(data.bounds.hwm));
+    ASSERT_TRUE(close());
+  }
+}
+
+TEST_F(FairDelivery, BatchesCutByBytes_TurnsOfTheOldestAlternateWithRetries) {
+  begin();
+  commit(5, "new", with_priority("5"));
+  commit(5, "failing");
+  for (const Lease& lease : take(5)) delivery->nack(lease);
+  options.fair = {{kFirstPriority, 100}, true};
+  options.bytes_max = 1;
+  Offsets served;
+  for (int i = 0; i < 4; ++i) served.push_back(offsets(2).at(0));
+  EXPECT_EQ(served, (Offsets{5, 0, 6, 1}));
+}
+
 TEST_F(FairDelivery, PlainRecords_TakeNoMemoryAndAreOneKeyBesideALaterOne) {
   config.fair_memory = std::make_shared<MemoryBudget>();
   begin();
@@ -182,6 +231,73 @@ TEST_F(FairDelivery, SlowScan_DeliversWhatItHasReached) {
   EXPECT_EQ(offsets(1), Offsets{0});
   world.advance(2s);
   EXPECT_EQ(offsets(1), Offsets{20'000});
+}
+
+TEST_F(FairDelivery, LongScanBehindALimitedKey_DelaysNoProbeAndWakesAPoll) {
+  for (const bool is_tiered : {false, true}) {
+    commit(20'000, "flood");
+    commit(1, "quiet");
+    if (is_tiered) data.bounds.local = data.bounds.hwm;
+    data.latency = 400ms;
+    begin({true, 1});
+    (void)one();
+    world.advance(1s);
+    const Nanos began = world.env.clock.mono();
+    options.fair = FairTerms::probe();
+    EXPECT_EQ(offsets(1), Offsets());
+    options.fair = {};
+    EXPECT_EQ(offsets(1), Offsets());
+    EXPECT_LT(world.env.clock.mono() - began, 10ms) << is_tiered;
+    Poll poll;
+    start(poll, 20s);
+    world.advance(20s);
+    EXPECT_EQ(poll.lease.offset.next(), data.bounds.hwm);
+    ASSERT_TRUE(delivery->purge(data.bounds.hwm));
+    ASSERT_TRUE(close());
+  }
+}
+
+TEST_F(FairDelivery, StoreHangsBehindALimitedKey_DelaysNoConsume) {
+  commit(20'000, "flood");
+  data.bounds.local = data.bounds.hwm;
+  data.latency = 400ms;
+  begin({true, 1});
+  (void)one();
+  data.fetched_at = world.env.clock.mono() + 1h;
+  for (int i = 0; i < 5; ++i) {
+    world.advance(700ms);
+    const Nanos began = world.env.clock.mono();
+    EXPECT_EQ(limits(), static_cast<DeliveryLimits>(DeliveryLimit::key_in_flight));
+    EXPECT_LT(world.env.clock.mono() - began, 10ms);
+  }
+}
+
+TEST_F(FairDelivery, FirstReadOfTheScanHangs_DelaysConsumesOnlyOnce) {
+  commit(2, "a");
+  data.latency = 10s;
+  begin();
+  EXPECT_EQ(offsets(1), Offsets());
+  const Nanos began = world.env.clock.mono();
+  EXPECT_EQ(offsets(1), Offsets());
+  EXPECT_LT(world.env.clock.mono() - began, 10ms);
+}
+
+TEST_F(FairDelivery, ManyUnreadRecordsOfALimitedKey_CostAConsumeOneRead) {
+  config.may_store_history = [] { return true; };
+  config.history_scope = [] { return HistoryScope::full; };
+  begin({true, 1});
+  commit(30, "a", delayed_by(1h));
+  for (std::string& payload : data.payloads) payload.resize(1U << 20U);  // each fills a read
+  data.bounds.local = data.bounds.hwm;
+  reopen();
+  ASSERT_EQ(offsets(1), Offsets());
+  world.advance(2h);
+  data.latency = 60ms;
+  (void)one();
+  EXPECT_EQ(offsets(1), Offsets());
+  const int reads = data.reads;
+  EXPECT_EQ(offsets(1), Offsets());
+  EXPECT_EQ(data.reads, reads + 1);
 }
 
 TEST_F(FairDelivery, MemoryIsUsedUp_TheScanWaitsAndEverythingIsDelivered) {

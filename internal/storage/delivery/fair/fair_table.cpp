@@ -140,7 +140,7 @@ std::vector<Offset> FairTable::unidentified_leases() const {
 
 // ---- following the lease table ------------------------------------------------------------
 
-void FairTable::track(Key& key, std::uint8_t priority, Offset offset) {
+void FairTable::track(Key& key, std::uint8_t priority, Offset offset, std::uint64_t free_turn) {
   if (table_.is_settled(offset)) return;
   Track entry{&key, 0, State::free, priority};
   if (table_.held(offset)) {
@@ -155,7 +155,7 @@ void FairTable::track(Key& key, std::uint8_t priority, Offset offset) {
         std::ranges::all_of(key.lanes, is_empty) && !(keeps_order_ && entry.number > 0))
       entry = {&key_of(Tenant::kUnread), 0, State::waiting, priority};
   } else if (receives_of(offset) > 0) {
-    entry.number = ++returns_;
+    entry.number = free_turn > 0 ? free_turn : ++returns_;
   }
   insert_track(offset, entry);
 }
@@ -184,7 +184,7 @@ void FairTable::untrack(Tracks::iterator it) {
   Key& key = *entry.key;
   if (entry.state == State::leased) {
     --key.in_flight;
-    served_before_.erase(offset);
+    taken_turns_.erase(offset);
     if (key.hash != Tenant::kUnread) --identified_leases_;
   } else if (entry.state == State::waiting) {
     --key.delayed;
@@ -199,18 +199,29 @@ void FairTable::untrack(Tracks::iterator it) {
 void FairTable::retrack(Offset offset, bool unseen) {
   const auto it = tracked_.find(offset);
   const Track entry = it->second;
-  // The earliest time wins, because a key's leases may be revoked in any order.
-  if (const auto before = unseen ? served_before_.find(offset) : served_before_.end();
-      before != served_before_.end())
-    entry.key->served_at = std::min(entry.key->served_at, before->second);
+  std::optional<TakenTurn> unused;
+  if (const auto taken = unseen ? taken_turns_.find(offset) : taken_turns_.end();
+      taken != taken_turns_.end())
+    unused = taken->second;
   untrack(it);
   const bool was_leased = entry.state == State::leased;
   if (was_leased && unseen && entry.number > 0) entry.key->bucket.refund(rules_.interval);
   // A message that always fails would otherwise take nearly every delivery.
   const bool loops = was_leased && !unseen && !keeps_order_ && entry.priority < kDefaultPriority &&
                      receives_of(offset) >= 2 && !table_.is_waiting(offset);
-  track(*entry.key, loops ? kDefaultPriority : entry.priority, offset);
+  track(*entry.key, loops ? kDefaultPriority : entry.priority, offset,
+        unused ? unused->free_turn : 0);
+  if (unused) give_back(*unused, *entry.key, entry.priority);
   refresh(*entry.key);
+}
+
+void FairTable::give_back(const TakenTurn& turn, Key& key, std::uint8_t priority) {
+  // The earliest time wins, because a key's leases may be revoked in any order.
+  key.served_at = std::min(key.served_at, turn.served_at);
+  // The rest of a batch is released backwards, so the lane continues with the first of them.
+  lane_of(key, priority).retry_is_next = turn.retry_was_next;
+  if (turn.is_oldest) oldest_retry_is_next_ = !oldest_retry_is_next_;
+  ranked_leases_ -= turn.ranked_leases;
 }
 
 std::uint64_t FairTable::receives_of(Offset offset) const {
@@ -435,8 +446,10 @@ std::optional<FairTable::Choice> FairTable::oldest(std::uint32_t leases,
     Key* const key = returned != nullptr ? returned : unseen;
     if (key == nullptr) return std::nullopt;
     if (resolve_fronts(*key)) continue;
-    return choose(
+    Choice choice = choose(
         *key, returned != nullptr ? lane_with_first_return(*key) : lane_with_first_unseen(*key));
+    choice.is_oldest = true;
+    return choice;
   }
 }
 
@@ -458,6 +471,7 @@ std::optional<FairTable::Choice> FairTable::lowest() {
 void FairTable::lease(const Choice& choice, Nanos expiry, std::vector<Lease>& out) {
   Key& key = keys_.at(choice.tenant.key);
   Lane& lane = lane_of(key, choice.tenant.priority);
+  TakenTurn turn{key.served_at, 0, lane.retry_is_next, choice.is_oldest, 0};
   lane.retry_is_next = true;
   const auto it = lane.unseen + lane.returned > 0 ? tracked_.find(choice.offset) : tracked_.end();
   if (it == tracked_.end()) {
@@ -466,6 +480,7 @@ void FairTable::lease(const Choice& choice, Nanos expiry, std::vector<Lease>& ou
   } else {
     NARAD_ASSERT(it->second.state == State::free);
     lane.retry_is_next = it->second.number == 0;
+    turn.free_turn = it->second.number;
     untrack(it);
   }
   table_.lease_chosen(choice.offset, expiry, out);
@@ -475,9 +490,17 @@ void FairTable::lease(const Choice& choice, Nanos expiry, std::vector<Lease>& ou
     entry.number = 1;
   }
   insert_track(choice.offset, entry);
-  served_before_.emplace(choice.offset, key.served_at);
+  taken_turns_.emplace(choice.offset, turn);
   key.served_at = last_served_at_ = std::max(now_, last_served_at_ + Nanos(1));
   refresh(key);
+}
+
+void FairTable::count_turn(Offset offset, bool by_age) {
+  // A turn of the oldest that had to be put off is owed only once.
+  if (!by_age && is_turn_of_oldest()) return;
+  const int added = by_age ? -kRankedLeasesPerOldest : 1;
+  taken_turns_[offset].ranked_leases = added;
+  ranked_leases_ += added;
 }
 
 DeliveryLimits FairTable::limits() const {
@@ -500,7 +523,7 @@ bool FairTable::has_tenants() const {
 
 std::uint64_t FairTable::bytes() const {
   return kKeyBytes * keys_.size() + queue_bytes_ +
-         kTrackBytes * (tracked_.size() + served_before_.size()) + kFreeBytes * free_.size() +
+         kTrackBytes * (tracked_.size() + taken_turns_.size()) + kFreeBytes * free_.size() +
          24 * changed_.run_count() + bucket_bytes();
 }
 
@@ -511,7 +534,7 @@ std::uint64_t FairTable::active_bytes() const {
     for (const Lane& lane : unread->second.lanes) free -= lane.unseen + lane.returned;
   }
   return kKeyBytes * (keys_.size() - dormant_keys_) + queue_bytes_ +
-         kTrackBytes * (free + identified_leases_ + served_before_.size()) + kFreeBytes * free;
+         kTrackBytes * (free + identified_leases_ + taken_turns_.size()) + kFreeBytes * free;
 }
 
 }  // namespace narad::delivery

@@ -60,6 +60,7 @@ class FairTable {
     Tenant tenant;
     FairRank rank;
     std::optional<Nanos> served_at;  // of the key; nullopt: never
+    bool is_oldest = false;          // it is a result of oldest()
   };
   // Returns the next record of the key that has the best priority, then the fewest leases, and then
   // has waited longest for its turn.
@@ -70,8 +71,13 @@ class FairTable {
   std::optional<Choice> oldest(std::uint32_t leases, std::optional<std::uint64_t> exempt);
   // Returns the record with the lowest offset among those that the limits allow.
   std::optional<Choice> lowest();
-  // REQUIRES: the choice is the latest result of those three.
+  // If the lease ends before a consumer has seen it, as in a batch that is cut short, it gives back
+  // every turn that it has taken. REQUIRES: the choice is the latest result of those three.
   void lease(const Choice& choice, Nanos expiry, std::vector<Lease>& out);
+  // Whether enough leases have been counted that the next one should go to oldest().
+  bool is_turn_of_oldest() const { return ranked_leases_ >= kRankedLeasesPerOldest; }
+  // Counts a lease as that turn, or towards it. REQUIRES: lease() has just leased the record.
+  void count_turn(Offset offset, bool by_age);
   // While a key is parked, none of its records is chosen.
   void park(std::uint64_t key, bool parked);
 
@@ -111,6 +117,7 @@ class FairTable {
 
  private:
   static constexpr std::uint64_t kSpentBytes = 48, kTrackBytes = 32, kFreeBytes = 48;
+  static constexpr int kRankedLeasesPerOldest = kOldestEvery - 1;
 
   struct Lane {
     OffsetQueue queue;
@@ -164,6 +171,14 @@ class FairTable {
     Offset offset;
     friend auto operator<=>(const Free&, const Free&) = default;
   };
+  // What a lease has changed in the turns.
+  struct TakenTurn {
+    std::optional<Nanos> served_at;  // of the key, before the lease
+    std::uint64_t free_turn : 48;    // the record's Free::turn
+    bool retry_was_next : 1;         // in its lane
+    bool is_oldest : 1;
+    int ranked_leases : 8;  // that it has added to `ranked_leases_`
+  };
 
   Key& key_of(std::uint64_t hash);
   static Lane& lane_of(Key& key, std::uint8_t priority);
@@ -175,11 +190,13 @@ class FairTable {
   void enqueue(Tenant tenant, OffsetRun run);
   void dequeue_below(Lane& lane, Offset end);
   // Tracks a record that is neither queued nor tracked, unless it is settled. These three leave
-  // the key to be refreshed.
-  void track(Key& key, std::uint8_t priority, Offset offset);
+  // the key to be refreshed. A record that has come back gets `free_turn`, or the last if that is
+  // 0.
+  void track(Key& key, std::uint8_t priority, Offset offset, std::uint64_t free_turn = 0);
   void insert_track(Offset offset, Track entry);
   void untrack(Tracks::iterator it);
   void retrack(Offset offset, bool unseen);
+  void give_back(const TakenTurn& turn, Key& key, std::uint8_t priority);
   std::uint64_t receives_of(Offset offset) const;
   // Resolves the changed records at the front of the key's queues. Returns whether there were any,
   // and the key may then be gone.
@@ -206,8 +223,7 @@ class FairTable {
   std::unordered_map<std::uint64_t, Key> keys_;
   Tracks tracked_;
   absl::btree_set<Free> free_;
-  // For each lease of lease(), when its key had been served before.
-  absl::btree_map<Offset, std::optional<Nanos>> served_before_;
+  absl::btree_map<Offset, TakenTurn> taken_turns_;  // of each lease of lease()
   OffsetSet changed_;  // covers the queued records above the frontier that are not free and unseen
 
   absl::btree_map<Place, Key*> ranked_;
@@ -225,7 +241,8 @@ class FairTable {
   std::uint64_t keys_at_lease_limit_ = 0, keys_at_rate_limit_ = 0;
   std::uint64_t queue_bytes_ = 0;
   std::uint64_t returns_ = 0;
-  Nanos last_served_at_{0};  // no two keys have the same time
+  Nanos last_served_at_{0};         // no two keys have the same time
+  std::int64_t ranked_leases_ = 0;  // that no turn of the oldest has made up for
   bool oldest_retry_is_next_ = false;
   bool keeps_order_ = false, saves_memory_ = false;
   // Where oldest() begins in `by_age_` and `by_return_`.
