@@ -176,9 +176,28 @@ Result<void> cut_log(FileSystem& fs, const std::string& directory, Position at) 
   return file->datasync();
 }
 
+namespace {
+
+// A segment that ends at `at` stays sealed, because it may have been uploaded or freed. So the cut
+// then follows the control frame of the next one.
+Result<Position> behind_seal(FileSystem& fs, const std::string& directory, LogId log, Position at) {
+  if (at.offset == at.segment) return at;
+  const auto next = fs.open(file_of(directory, at.offset, kSegmentSuffix), OpenMode::read);
+  if (!next) return next.error().code() == Errc::not_found ? Result<Position>(at) : next.error();
+  Bytes bytes(kHeaderBytes);
+  NARAD_TRY(read_exact(*next.value(), bytes, 0));
+  const HeaderCheck first = decode_header(bytes, log);
+  if (first.status != HeaderStatus::good || !first.header.is_control())
+    return Error(Errc::unavailable, cat(directory, ": segment ", at.offset, " is damaged"));
+  return Position{at.offset, first.header.frame_bytes(), at.offset};
+}
+
+}  // namespace
+
 Result<void> withdraw_tail(FileSystem& fs, const std::string& directory, SegmentedLog& log,
                            Position at) {
   const LogViewPtr view = log.view();
+  NARAD_TRY(at, behind_seal(fs, directory, view->log, at));
   if (log.committed() > at.offset || at >= view->end() || view->markers->empty() ||
       view->markers->front().at >= at)
     return Error(Errc::conflict, cat(directory, " has no tail to withdraw at ", at.offset));

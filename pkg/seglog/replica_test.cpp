@@ -194,6 +194,17 @@ TEST_F(ReplicatedLog, Withdrawal_TakesOnlyWhatIsUncommittedAndLeavesACleanLog) {
   EXPECT_FALSE(owner.log->origins().known(OriginId(4), Sequence(1)));
 }
 
+TEST_F(ReplicatedLog, Withdrawal_LeavesASegmentOfCommittedRecordsSealed) {
+  const Position committed = owner.log->view()->end();
+  store_committed(committed.offset);
+  ASSERT_TRUE(owner.log->seal());
+  const Position sealed = owner.log->view()->end();
+  ASSERT_TRUE(testing::append(*owner.log, testing::recs(4, 1, 3)));
+  ASSERT_TRUE(withdraw_tail(*owner.fs, testing::kDir, *owner.log, committed));
+  ASSERT_TRUE(owner.open());
+  EXPECT_EQ(owner.log->view()->end(), sealed);
+}
+
 TEST_F(ReplicatedLog, Withdrawal_TakesTheMarkersThatFollowAndCommitsNothing) {
   const Offset committed = owner.log->view()->end().offset;
   store_committed(committed);

@@ -66,11 +66,14 @@ Task<void> watch_failed_carry(Env& env, storage::Pin pin) {
   state.is_doubt_watched = false;
 }
 
-void note_rescheduled(const storage::Pin& pin, const std::vector<Offset>& offsets) {
-  if (!pin->carry) return;
-  for (auto& [first, original] : pin->carry->in_doubt) {
-    if (std::ranges::count(offsets, original.offset) > 0) original.replaceable_until = Nanos::min();
-  }
+Task<Result<void>> withdraw_copies(storage::Partitions& partitions, const storage::Pin& pin,
+                                   delivery::OffsetRun originals) {
+  const auto is_named = [originals](const auto& item) {
+    return item.second.offset >= originals.begin && item.second.offset < originals.end;
+  };
+  if (!pin->carry || std::ranges::none_of(pin->carry->in_doubt, is_named)) co_return ok();
+  co_await partitions.close_vanished(pin.shared());
+  co_return Error(Errc::not_owner, "the partition is reopening; try again");
 }
 
 }  // namespace narad::broker

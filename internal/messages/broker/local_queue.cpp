@@ -89,6 +89,8 @@ Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   if (call.forgets_ids && !leases.is_extended())
     co_return Error(Errc::not_owner, "the owner has not applied the new feature level yet");
   Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
+  const delivery::OffsetRun to_purge{Offset(0), *call.end};
+  NARAD_CO_TRY(co_await withdraw_copies(partitions_, *pin, to_purge));
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   // Proof for settling messages that no consumer has had: a user has asked for that, and they were
   // committed under this ownership before the request was answered.
@@ -174,8 +176,11 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
         offsets.push_back(found.record.offset);
     }
   }
+  for (const Offset offset : offsets) {
+    const delivery::OffsetRun one{offset, offset.next()};
+    NARAD_CO_TRY(co_await withdraw_copies(partitions_, *pin, one));
+  }
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
-  if (call.change.delay) note_rescheduled(*pin, offsets);
   NARAD_CO_TRY(const std::uint64_t changed, (*pin)->delivery->change(call.change));
   offsets_held.release();
   NARAD_CO_TRY(co_await store_changes_of(env_, *pin));

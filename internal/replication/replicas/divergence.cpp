@@ -66,7 +66,7 @@ bool any_has_sound_leases(const std::vector<MemberAnswer>& others) {
 
 Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const ReplicaState& own,
                          Completeness completeness, const std::vector<MemberAnswer>& others,
-                         std::size_t spares) {
+                         std::size_t spares, bool has_withdrawn) {
   using Step = Takeover::Step;
   const MemberAnswer* furthest = nullptr;
   Offset committed = own.committed;
@@ -75,6 +75,9 @@ Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const
     if (!other.state) continue;
     ++answering;
     committed = std::max(committed, other.state->committed);
+    // That member would withdraw the tail too, and hand back. A full one may be unable to cut it.
+    if (has_withdrawn && !other.state->failing && other.state->committed <= own.end.offset)
+      continue;
     if (is_ahead(*other.state, furthest != nullptr ? *furthest->state : own)) furthest = &other;
   }
   if (furthest != nullptr) return {Step::hand_over, {furthest->replica}};

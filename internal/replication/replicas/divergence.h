@@ -74,9 +74,10 @@ enum class Completeness : std::uint8_t {
 
 // Decides whether the owner of a used partition may begin its epoch. `others` are the other members
 // of the in-sync set. `spares` is the number of replicas outside the set whose nodes are not marked
-// dead.
+// dead. `has_withdrawn`: this process knows its log to be complete, and has truncated a tail that
+// others may still have.
 Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const ReplicaState& own,
                          Completeness completeness, const std::vector<MemberAnswer>& others,
-                         std::size_t spares);
+                         std::size_t spares, bool has_withdrawn = false);
 
 }  // namespace narad::replication

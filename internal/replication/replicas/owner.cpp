@@ -64,14 +64,16 @@ Task<void> Owner::stop() {
   leases_.observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
   if (!current() && core_.handing() == Handing::no) context_.replaced.insert(id_);
-  if (const std::optional<seglog::Position> tail = core_.stuck_tail()) {
+  if (const std::optional<seglog::Position> tail = tail_to_withdraw()) {
     core_.end_epoch(context_.env.clock.mono());  // the tail's offsets will be used again
     co_return co_await withdraw(*tail);
   }
   // Followers may have a write that this node has not synced. If that fails, its numbers must not
   // be used again in this epoch.
   const bool all_synced = !log_->writing_since() && !leases_.has_unsynced_entry();
-  if (const Row row = current(); row && core_.may_resume(*row) && all_synced) {
+  // In a resumed epoch, changes would be confirmed while the tail may still be committed.
+  const bool has_blocked_tail = !core_.refusal().empty() && log_->view()->hwm > log_->hwm();
+  if (const Row row = current(); row && core_.may_resume(*row) && all_synced && !has_blocked_tail) {
     context_.suspend_writing(id_, own_state());
   }
   core_.end_epoch(context_.env.clock.mono());
@@ -191,9 +193,10 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
   const Completeness completeness = log_->view()->may_lack_markers ? Completeness::suspect
                                     : proven                       ? Completeness::proven
                                                                    : Completeness::unknown;
-  const Takeover takeover = decide_takeover(*row, row.min_in_sync, own_state(),
-                                            std::min(completeness, completeness_of_leases(others)),
-                                            others, static_cast<std::size_t>(spares));
+  const bool has_withdrawn = completeness == Completeness::proven && context_.to_seal.contains(id_);
+  const Takeover takeover = decide_takeover(
+      *row, row.min_in_sync, own_state(), std::min(completeness, completeness_of_leases(others)),
+      others, static_cast<std::size_t>(spares), has_withdrawn);
   const Error silent(Errc::unavailable,
                      cat("its in-sync replica on ", nodes_of(takeover.members),
                          " does not answer, and may hold records that the owner lacks"));
@@ -370,7 +373,9 @@ void Owner::update() {
     log_->commit_up_to(*todo.commit);
     news_.notify_all();
   }
-  while (!recent_.empty() && recent_.front().end <= log_->hwm()) recent_.pop_front();
+  for (; !recent_.empty() && recent_.front().end <= log_->hwm(); recent_.pop_front())
+    committed_end_ = recent_.front().to();
+  if (todo.accept) committed_end_ = log_->view()->end();
   if (leases_.confirm(todo.leases))
     context_.partitions.confirmed_leases().note(id_, {incarnation_, row->reset_id},
                                                 {leases_.version().epoch, todo.leases});

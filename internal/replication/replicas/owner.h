@@ -103,7 +103,9 @@ class Owner final : public storage::ReplicaRole,
   void go_on_without_space(const Error& why);
   Task<void> resign_while_full(std::string why);
   Task<void> close_to_withdraw();
-  // Removes OwnerCore::stuck_tail() from the log, which is closed afterwards. REQUIRES: stopped_.
+  // Returns where the uncommitted records begin that a closing owner must not leave behind.
+  std::optional<seglog::Position> tail_to_withdraw() const;
+  // Removes those from the log, which is closed afterwards. REQUIRES: stopped_.
   Task<void> withdraw(seglog::Position from);
 
   Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
@@ -177,6 +179,8 @@ class Owner final : public storage::ReplicaRole,
   bool stopped_ = false;
   std::deque<seglog::Chunk>
       recent_;  // the writes that are not committed yet; the last may be unsynced
+
+  std::optional<seglog::Position> committed_end_;  // all that follows was written by this object
 
   ConsumerCapture capture_;
   int awaiting_capture_ = 0;         // calls of capture_now()

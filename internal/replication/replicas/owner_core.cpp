@@ -93,8 +93,9 @@ OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_
   } else if (handing_ != Handing::flushing && !current().fenced) {
     todo.accept = all_confirmed && !log.accepts_commits;
   }
-  const auto tail = todo.only_records ? end_of_full_members(row, committed) : std::nullopt;
-  if (!tail && (todo.refusal.empty() || !is_still_stuck(row, committed))) stuck_.reset();
+  const auto tail = todo.only_records ? end_of_full_member(row, committed) : std::nullopt;
+  const bool still_inherited = stuck_ && stuck_->inherited && !confirmed && !todo.refusal.empty();
+  if (!tail && !still_inherited) stuck_.reset();
   if (tail && (!stuck_ || stuck_->from != *tail)) stuck_ = StuckTail{*tail, now};
   return todo;
 }
@@ -104,31 +105,17 @@ void OwnerCore::refuse(std::string why, bool only_records) {
   only_records_ = only_records;
 }
 
-// ---- a tail that no in-sync follower has space for ---------------------------------------------
+// ---- a tail that an in-sync follower has no space for ------------------------------------------
 
-// A member with a part of the tail would be ahead after the withdrawal, and would take over.
-std::optional<seglog::Position> OwnerCore::end_of_full_members(const Assignment& row,
-                                                               Offset committed) const {
+std::optional<seglog::Position> OwnerCore::end_of_full_member(const Assignment& row,
+                                                              Offset committed) const {
   if (current().in_sync.admission_pending(row)) return std::nullopt;
-  std::optional<seglog::Position> end;
   for (std::size_t i = 0; i < followers(); ++i) {
-    if (!row.is_in_sync(follower(i).replica)) continue;
-    if (!follower(i).full || follower(i).confirmed != committed || (end && end != end_of(i)))
-      return std::nullopt;
-    end = end_of(i);
+    if (row.is_in_sync(follower(i).replica) && follower(i).full &&
+        follower(i).confirmed == committed)
+      return end_of(i);
   }
-  return end;
-}
-
-// A full follower that stops answering has not stored the tail either.
-bool OwnerCore::is_still_stuck(const Assignment& row, Offset committed) const {
-  if (!stuck_ || committed > stuck_->from.offset || current().in_sync.admission_pending(row))
-    return false;
-  for (std::size_t i = 0; i < followers(); ++i) {
-    if (row.is_in_sync(follower(i).replica) && !stuck_->inherited && end_of(i) > stuck_->from)
-      return false;
-  }
-  return true;
+  return std::nullopt;
 }
 
 bool OwnerCore::on_complete_but_full(std::size_t i, const Assignment& row, const OwnLog& log,
@@ -289,8 +276,10 @@ Result<void> OwnerCore::on_answer(std::size_t i, const ReplicaState& state, cons
   link.end = state.matched ? std::optional(state.end) : std::nullopt;
   progress.has_marker = state.matched && state.last_epoch == current().number;
   progress.confirmed = state.matched ? state.end.offset : Offset(0);
-  // A follower whose writes fail still answers, so it must show that it can write again.
-  progress.failing = state.failing && !wrote && state.end < sent.own_end;
+  // A follower whose writes fail still answers, so it must show that it can write again. A
+  // failure from before this epoch counts once it has been sent the marker.
+  progress.failing =
+      state.failing && !wrote && state.end < sent.own_end && (progress.failing || sent.has_chunk);
   progress.full = progress.failing && progress.has_marker && (sent.has_chunk || progress.full);
   if (sent.has_chunk) link.rests_until = sent.at + kFullFollowerRest;
   // With every committed record it is admitted, so its next call must not be a throttled one:

@@ -92,7 +92,7 @@ class OwnerCore {
   // leases and consumer state are committed as usual.
   bool refuses_only_records() const { return only_records_; }
 
-  // ---- A tail that no in-sync follower has space for
+  // ---- A tail that an in-sync follower has no space for
 
   // Call before on_call_failed(), if the follower has answered reasons::kCompleteButFull. Its log
   // then proves that the tail from an earlier epoch was never committed. Returns whether that is
@@ -244,12 +244,10 @@ class OwnerCore {
     return stuck_ &&
            (stuck_->inherited || (only_records_ && stuck_->from.offset > stuck_->from.segment));
   }
-  // Returns the end that the logs of all in-sync followers have, if they are all full.
-  std::optional<seglog::Position> end_of_full_members(const Assignment& row,
-                                                      Offset committed) const;
+  // Returns the end of a full in-sync follower that has only the committed records.
+  std::optional<seglog::Position> end_of_full_member(const Assignment& row, Offset committed) const;
   Epoch& current();
   const Epoch& current() const;
-  bool is_still_stuck(const Assignment& row, Offset committed) const;
   bool lacks_consumers(const Link& link) const {
     return link.consumers != consumers_version_ && link.has_offered && !merging_;
   }

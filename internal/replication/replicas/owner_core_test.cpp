@@ -210,7 +210,7 @@ TEST_F(SteppedOwner, FullFollower_TakesThePlaceOfOneThatFails) {
   EXPECT_EQ(core.next_proposal(row, log.committed), (std::vector{on("a"), on("b")}));
 }
 
-TEST_F(SteppedOwner, StuckTail_IsWithdrawnOnlyWhileNoMemberHasAPartOfIt) {
+TEST_F(SteppedOwner, StuckTail_IsWithdrawnAlsoIfAnotherMemberHasAPartOfIt) {
   let_followers_fill_up();
   EXPECT_EQ(core.stuck_tail(), at(2));
   EXPECT_FALSE(core.must_withdraw(now + 2s));
@@ -219,7 +219,7 @@ TEST_F(SteppedOwner, StuckTail_IsWithdrawnOnlyWhileNoMemberHasAPartOfIt) {
   confirm(kB, 3);
   refuse_chunk(kB, 3);
   EXPECT_TRUE(core.refuses_only_records());
-  EXPECT_EQ(core.stuck_tail(), std::nullopt);
+  EXPECT_EQ(core.stuck_tail(), at(2));
 }
 
 TEST_F(SteppedOwner, TailOfAnEarlierEpoch_IsWithdrawnOnlyOnTheWordOfAnInSyncFollower) {

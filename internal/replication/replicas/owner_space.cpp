@@ -36,6 +36,16 @@ Task<void> Owner::close_to_withdraw() {
   reopen_();
 }
 
+// Only this process knows that its tail is uncommitted. A later one would have to replicate it
+// before its marker, even to followers that are full.
+std::optional<seglog::Position> Owner::tail_to_withdraw() const {
+  if (const auto stuck = core_.stuck_tail()) return stuck;
+  const bool is_blocked =
+      current() && !core_.refusal().empty() && !core_.failure() && log_->view()->hwm > log_->hwm();
+  return is_blocked && committed_end_ && committed_end_->offset == log_->hwm() ? committed_end_
+                                                                               : std::nullopt;
+}
+
 Task<void> Owner::withdraw(seglog::Position from) {
   ReplicaState shorter = own_state();
   shorter.end = from;
@@ -51,7 +61,7 @@ Task<void> Owner::withdraw(seglog::Position from) {
   if (!co_await log_->with_log("replica withdrawal", std::move(job))) co_return;
   context_.note_complete(id_, shorter);
   context_.to_seal.insert(id_);
-  NARAD_LOG_INFO(context_.env.log, "withdrew uncommitted records that no follower has space for",
+  NARAD_LOG_INFO(context_.env.log, "withdrew records that could not be committed",
                  {"partition", to_string(id_)}, {"offset", from.offset});
 }
 

@@ -187,6 +187,19 @@ TEST(Takeover, MemberThatIsFurthestAhead_GetsThePartition) {
   EXPECT_EQ(takeover.members, members("c"));
 }
 
+TEST(Takeover, OwnerThatHasWithdrawnATail_HandsOverOnlyToAFullOrBetterInformedMember) {
+  const auto step_with = [](const ReplicaState& other) {
+    return decide_takeover(row_with("ab"), 2, log_with(1, 5), Completeness::proven,
+                           {{members("b")[0], other}}, 0, true)
+        .step;
+  };
+  ReplicaState ahead = log_with(2, 9, 5);
+  EXPECT_EQ(step_with(ahead), Takeover::Step::write);
+  EXPECT_EQ(step_with(log_with(2, 9, 6)), Takeover::Step::hand_over);
+  ahead.failing = true;
+  EXPECT_EQ(step_with(ahead), Takeover::Step::hand_over);
+}
+
 TEST(Takeover, SilentMember_IsPassedOverWithoutProofOnlyIfDroppedOrLost) {
   const auto step = [](std::uint32_t min_in_sync, bool lost) {
     return decide_takeover(row_with("ab"), min_in_sync, log_with(1, 5), Completeness::unknown,

@@ -21,7 +21,7 @@ struct CarryState {
 
   struct Original {
     Offset offset{0};
-    Nanos replaceable_until{0};  // its due time, or Nanos::min() once it has been rescheduled
+    Nanos replaceable_until{0};  // its due time
   };
   // The originals of a failed carry, by CarriedFrom::offset. Their copies may yet be committed
   // between the two offsets.

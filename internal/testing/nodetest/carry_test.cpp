@@ -59,10 +59,24 @@ class CarryInDoubt : public Carry {
     c.sim.run_for(20s);
     ASSERT_EQ(owned()->log->hwm().value(), first_copy);
     ASSERT_GT(owned()->log->log_end().value(), first_copy);
+    // A node's reserve has room for the marker that follows a withdrawal.
+    c.machine(2).disk().set_watch([this](sim::FsCall call, const std::string& path) {
+      if (call != sim::FsCall::truncate || path.find("p00000/0") == std::string::npos) return;
+      for (const int node : {1, 3}) {
+        c.machine(node).disk().clear_failures();
+        c.machine(node).disk().fail_call(sim::FsCall::pwrite, 2, true, ENOSPC, "p00000/0");
+      }
+    });
   }
   void commit_the_copies() {
+    c.machine(2).disk().set_watch({});
     for (const int node : {1, 3}) c.machine(node).disk().clear_failures();
     wait_until([&] { return owned()->log->hwm().value() > first_copy; });
+  }
+  void make_room() {
+    c.machine(2).disk().set_watch({});
+    for (const int node : {1, 3}) c.machine(node).disk().clear_failures();
+    c.sim.run_for(20s);
   }
   Result<void> ack_late(const api::LeasedMessage& job) {
     Settlement late;
@@ -92,7 +106,7 @@ TEST_F(CarryInDoubt, Purge_FreesTheSpaceAndTakesTheCopies) {
   c.sim.run_for(10s);
   for (int node = 1; node <= 3; ++node)
     EXPECT_EQ(segments_in(c.machine(node), "/orders/").size(), 1U) << node;
-  commit_the_copies();
+  make_room();
   EXPECT_THAT(unsettled(), IsEmpty());
 }
 
@@ -101,10 +115,9 @@ TEST_F(CarryInDoubt, DeletedMessage_StaysAwayAfterAFailoverAndTheOtherIsCarried)
   remind();
   ASSERT_NO_FATAL_FAILURE(fail_a_carry());
   ASSERT_TRUE(change(id, Offset(0), std::nullopt));
-  commit_the_copies();
-  c.sim.run_for(5s);
+  make_room();
   lose_owner();
-  EXPECT_THAT(unsettled(), ElementsAre(first_copy + 1));
+  EXPECT_THAT(unsettled(), ElementsAre(first_copy));
 }
 
 TEST_F(CarryInDoubt, DeletedMessage_StaysAwayAfterAnOrderlyRestart) {
@@ -115,6 +128,16 @@ TEST_F(CarryInDoubt, DeletedMessage_StaysAwayAfterAnOrderlyRestart) {
     for (const int node : {1, 3}) c.machine(node).disk().clear_failures();
   });
   c.sim.run_for(20s);
+  EXPECT_THAT(unsettled(), IsEmpty());
+}
+
+TEST_F(CarryInDoubt, DeletedMessage_StaysAwayAfterAllNodesCrash) {
+  const MessageId id = remind();
+  ASSERT_NO_FATAL_FAILURE(fail_a_carry());
+  ASSERT_TRUE(change(id, Offset(0), std::nullopt));
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  for (const int node : {1, 2, 3}) c.machine(node).boot();
+  make_room();
   EXPECT_THAT(unsettled(), IsEmpty());
 }
 
@@ -129,15 +152,13 @@ TEST_F(CarryInDoubt, DeletedMessageThatIsDue_ReachesNoWaitingConsumer) {
   request.incarnation = parent.incarnation;
   request.wait = 20s;
   EXPECT_THAT(c.on(2, c.broker(2).consume(std::move(request))).value(), IsEmpty());
-  EXPECT_GT(owned()->log->hwm().value(), first_copy);
 }
 
 TEST_F(CarryInDoubt, RescheduledMessage_KeepsItsNewDueTime) {
   const MessageId id = remind();
   ASSERT_NO_FATAL_FAILURE(fail_a_carry());
   ASSERT_TRUE(change(id, Offset(0), 2h));
-  commit_the_copies();
-  c.sim.run_for(20s);
+  make_room();
   const messages::PeekedMessages left = peek(parent);
   ASSERT_EQ(left.messages.size(), 1U);
   EXPECT_GT(left.messages[0].second.wait_ms, 7'000'000U);

@@ -10,8 +10,7 @@ using ::testing::HasSubstr;
 
 constexpr std::uint64_t kReplicaDiskBytes = 64U << 20U;
 constexpr std::size_t kLargeJobBytes = 100'000;
-constexpr const char* kTailWithdrawn =
-    "withdrew uncommitted records that no follower has space for";
+constexpr const char* kTailWithdrawn = "withdrew records that could not be committed";
 
 // A member on a DiskReserve, as `narad serve` has it.
 struct MemberWithReserve {
@@ -69,7 +68,8 @@ class FullReplicas : public QueueTest {
   bool submit(int count) { return commit(large_jobs(count)); }
   // Commits as a dispatcher does, so a repeat is stored once.
   bool commit(const std::vector<MessagePtr>& jobs) {
-    CommitBatch batch{parent.incarnation, row(parent).changed_at, OriginId(77), false, {}};
+    const RaftIndex version = c.broker(2).view()->assignment("orders", PartitionId(0))->changed_at;
+    CommitBatch batch{parent.incarnation, version, OriginId(77), false, {}};
     for (const MessagePtr& job : jobs)
       batch.records.push_back({Sequence(std::stoul(std::string(job->payload)) + 1), job});
     auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(2));
@@ -150,6 +150,40 @@ TEST_F(FullReplicas, FollowersLackSpace_AllStopWithTheOwnerLastAndServeAgain) {
   for (const int node : {1, 2, 3}) c.machine(node).boot();
   c.sim.run_for(15s);
   EXPECT_EQ(finish_all().size(), 20U);
+}
+
+TEST_F(FullReplicas, FullFollowersAreDownDuringACommit_AllStopAndServeAgain) {
+  begin_with_reserves(kOrderedJobs);
+  ASSERT_TRUE(submit(10));
+  c.sim.run_for(2s);
+  const auto stop_node = [&](int node) {
+    c.running(node).tasks.spawn("stop", c.running(node).node.stop());
+    c.sim.run_for(15s);
+    c.machine(node).kill(sim::Machine::Kill::process_exit);
+  };
+  for (const int node : {1, 3}) leave_free(node, 0);
+  for (const int node : {1, 3}) stop_node(node);
+  ASSERT_FALSE(submit(5));
+  stop_node(2);
+  EXPECT_EQ(c.machine(2).log().count(kTailWithdrawn), 1U);
+  for (const int node : {1, 2, 3}) c.machine(node).boot();
+  c.sim.run_for(15s);
+  EXPECT_EQ(finish_all().size(), 10U);
+}
+
+TEST_F(FullReplicas, OneOfThreeRequiredReplicasIsFull_OwnerCrashesAndTheTopicIsConsumed) {
+  begin_with_reserves(kOrderedJobs);
+  set(parent, &metastore::TopicPatch::min_in_sync, 3U);
+  ASSERT_TRUE(submit(10));
+  c.sim.run_for(2s);
+  leave_free(1, 0);
+  for (int attempt = 0; attempt < 3; ++attempt, c.sim.run_for(5s)) ASSERT_FALSE(submit(5));
+  restart(2, false);
+  c.sim.run_for(20s);
+  const RaftIndex epoch = row(parent).owner_epoch;
+  c.sim.run_for(10s);
+  EXPECT_EQ(row(parent).owner_epoch, epoch);
+  EXPECT_EQ(finish_all().size(), 10U);
 }
 
 TEST_F(FullReplicas, EveryDiskIsFull_AFollowerTakesOver) {
