@@ -61,6 +61,7 @@ Task<bool> has_expired_here(Context& context, std::shared_ptr<Partition> log, Of
   newest.offset = Offset(log->view()->hwm.value() - 1);
   newest.commit_time = log->stats().log.last_commit;
   if (end < log->view()->hwm) {
+    log->commit_up_to(end);  // reads stop there, and the owner has deleted only committed records
     const Result<ReadBatch> read = co_await log->read(Offset(end.value() - 1), 1, 0);
     if (read && !read.value().records.empty()) newest = read.value().records.front();
   }
