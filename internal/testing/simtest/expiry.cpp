@@ -68,6 +68,19 @@ bool is_freed(const sim::SimFs& disk, const std::string& path, Offset offset) {
   });
 }
 
+// Whether an owner may be withdrawing the segment, whose records begin at `base`. Expiry never
+// removes the newest segment, and an owner stores its high watermark before it withdraws.
+bool is_uncommitted_tail(const sim::SimFs& disk, const std::string& path, Offset base) {
+  const std::string directory = parent_path(path);
+  const auto hwm = seglog::decode_hwm_file(
+      disk.seen_bytes(join_path(directory, seglog::kHwmName)).value_or(Bytes()));
+  const auto is_newer = [&](const std::string& other) {
+    return other > path && other.ends_with(seglog::kSegmentSuffix) &&
+           parent_path(other) == directory;
+  };
+  return hwm.value && hwm.value->hwm <= base && std::ranges::none_of(disk.all_paths(), is_newer);
+}
+
 }  // namespace
 
 void World::expires(const std::string& topic, Incarnation incarnation, Nanos after) {
@@ -129,6 +142,7 @@ void World::watch_replica_expiry(sim::Machine& machine) {
     if (disk.seen_bytes(cat(stem, seglog::kReplicaCutSuffix))) return;  // it may have been cut off
     const Bytes file = disk.seen_bytes(path).value_or(Bytes());
     const std::vector<RecordFrame> frames = record_frames(disk, path, file);
+    if (!frames.empty() && is_uncommitted_tail(disk, path, frames.front().base)) return;
     const auto written =
         frames.empty() ? frames_written_.end() : frames_written_.find(frames.back().header);
     if (written == frames_written_.end() || is_freed(disk, path, frames.back().base)) return;
