@@ -122,6 +122,7 @@ Task<Reading> read_response(BufferedStream& wire, const ClientOptions& options, 
       if (wire.buffer().full()) wire.buffer().grow(options.header_bytes_max + ReadBuffer::kUsual);
       if (co_await wire.fill()) co_return Reading::lost;
       progress.answered = true;
+      if (progress.answering) progress.answering->notify_all();
     }
     ClientResponse& response = parser.response();
     if (response.status / 100 == 1) continue;

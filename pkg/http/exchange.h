@@ -4,6 +4,7 @@
 #include <memory>
 #include <optional>
 
+#include "pkg/async/event.h"
 #include "pkg/http/buffered_stream.h"
 #include "pkg/http/client.h"
 
@@ -12,11 +13,12 @@ namespace narad::http {
 // The progress and result of an exchange. It outlives a cancelled exchange, so the caller can still
 // tell whether the request was sent.
 struct Exchange {
-  bool sent = false;        // a byte of the request may have reached the peer
-  bool answered = false;    // a byte of the response arrived
-  bool reusable = false;    // the connection can carry another request
-  std::uint64_t steps = 0;  // counts the writes and reads of bodies
-  error_code write_error;   // why nothing was sent
+  bool sent = false;               // a byte of the request may have reached the peer
+  bool answered = false;           // a byte of the response arrived
+  bool reusable = false;           // the connection can carry another request
+  std::uint64_t steps = 0;         // counts the writes and reads of bodies
+  error_code write_error;          // why nothing was sent
+  std::optional<Event> answering;  // if the caller sets it, it is notified of `answered`
   std::optional<ClientResponse> response;
   std::optional<Error> error;  // too_large or data_loss: the response is invalid
 };

@@ -159,10 +159,11 @@ Task<void> wait_to_send(Env& env, std::shared_ptr<Channel> channel, const Call& 
 // Returns once the deadline has passed without any progress of the exchange. A response that is
 // arriving is reported at once, because the caller may have a shorter limit of its own.
 Task<void> until_silent(Env& env, const std::function<void()>& on_progress,
-                        const http::Exchange& exchange, Timing& timing) {
+                        http::Exchange& exchange, Timing& timing) {
+  Event& answering = exchange.answering.emplace(env);
   for (std::uint64_t steps = 0;;) {
-    co_await sleep_for(env, std::min(timing.until.left(env), kArrivalInterval));
-    if (!exchange.answered && !timing.until.passed(env)) continue;
+    const Nanos left = timing.until.left(env);
+    (void)co_await answering.wait_for(exchange.answered ? std::min(left, kArrivalInterval) : left);
     if (std::exchange(steps, exchange.steps) != exchange.steps)
       timing.note_progress(env, on_progress);
     if (timing.until.passed(env)) co_return;
