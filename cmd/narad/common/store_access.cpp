@@ -59,14 +59,31 @@ Task<Result<void>> StoreEnv::reload(Config fresh) {
   co_return ok();
 }
 
+StoreAccess::StoreAccess() {
+  RuntimeOptions options;
+  options.log.level = LogLevel::error;
+  options.log.format = LogOptions::Format::text;
+  options.log.fd = 2;
+  parts_ = std::make_unique<Parts>(options);
+}
+
+StoreAccess::~StoreAccess() {
+  if (runtime().wait_for_jobs(kAbandonedJobsWait)) {
+    runtime().shutdown();  // the store's suspended tasks must end before the store does
+  } else {
+    [[maybe_unused]] const Parts* in_use = parts_.release();
+  }
+}
+
 Result<void> StoreAccess::open(const Config& config) {
   if (config.tiering.store.empty()) {
     return Error(Errc::invalid_argument,
                  "tiering.store is not set; name the node's configuration file with --config, or "
                  "set NARAD_TIERING_STORE");
   }
-  NARAD_TRY(env_.open(config));
-  NARAD_TRY(store_, objstore::open_store(env_.get(), store_settings(config), &env_.plain()));
+  StoreEnv& env = parts_->env;
+  NARAD_TRY(env.open(config));
+  NARAD_TRY(parts_->store, objstore::open_store(env.get(), store_settings(config), &env.plain()));
   return ok();
 }
 

@@ -1,11 +1,12 @@
 #pragma once
-// Connects a node or a command to the object store of a configuration. The objects run on the loop
-// of the Env that they are given, which must outlive them.
+// Connects a node or a command to the object store of a configuration. A StoreEnv runs on the loop
+// of the Env that it is given, which must outlive it.
 #include <memory>
 #include <optional>
 
 #include "internal/core/config/config.h"
 #include "pkg/env/env.h"
+#include "pkg/env/real/runtime.h"
 #include "pkg/env/real/tls.h"
 #include "pkg/objstore/store.h"
 
@@ -31,18 +32,30 @@ class StoreEnv {
   std::optional<Env> with_tls_;
 };
 
-// The store itself, for a command that uses it without a node.
+// How long a process waits at its end for a job on a directory store, which cannot be cancelled.
+inline constexpr Nanos kAbandonedJobsWait = std::chrono::seconds(2);
+
+// The store itself, with a runtime of its own, for a command that uses it without a node.
 class StoreAccess {
  public:
-  explicit StoreAccess(Env& env) : env_(env) {}
+  StoreAccess();
+  // Leaves the runtime to the end of the process if one of its jobs hangs.
+  ~StoreAccess();
 
   // Like StoreEnv::open(), but fails if the configuration has no store.
   Result<void> open(const Config& config);
-  objstore::Store& store() { return *store_; }  // REQUIRES: open() has succeeded
+  Runtime& runtime() { return parts_->runtime; }
+  objstore::Store& store() { return *parts_->store; }  // REQUIRES: open() has succeeded
 
  private:
-  StoreEnv env_;
-  std::unique_ptr<objstore::Store> store_;
+  struct Parts {
+    explicit Parts(const RuntimeOptions& options) : runtime(options), env(runtime.env()) {}
+
+    Runtime runtime;
+    StoreEnv env;
+    std::unique_ptr<objstore::Store> store;
+  };
+  std::unique_ptr<Parts> parts_;
 };
 
 }  // namespace narad::cli

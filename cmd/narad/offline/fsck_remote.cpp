@@ -6,17 +6,6 @@
 #include "pkg/base/text.h"
 
 namespace narad::cli {
-namespace {
-
-RuntimeOptions remote_check_runtime() {
-  RuntimeOptions options;
-  options.log.level = LogLevel::error;
-  options.log.format = LogOptions::Format::text;
-  options.log.fd = 2;
-  return options;
-}
-
-}  // namespace
 
 Result<std::unique_ptr<RemoteCheck>> RemoteCheck::open(const Arguments& args) {
   if (!args.flag("remote")) {
@@ -37,20 +26,15 @@ Result<std::unique_ptr<RemoteCheck>> RemoteCheck::open(const Arguments& args) {
   return check;
 }
 
-RemoteCheck::RemoteCheck(fsck::StoreCheckOptions options)
-    : options_(options), runtime_(remote_check_runtime()), access_(runtime_.env()) {}
-
-// The store's suspended tasks must end before the store does.
-RemoteCheck::~RemoteCheck() { runtime_.shutdown(); }
-
 Task<int> RemoteCheck::check(fsck::RemotePlan plan, fsck::Report& report) {
-  report = co_await fsck::check_store(runtime_.env(), access_.store(), std::move(plan), options_);
+  report = co_await fsck::check_store(access_.runtime().env(), access_.store(), std::move(plan),
+                                      options_);
   co_return 0;
 }
 
 fsck::Report RemoteCheck::run(const fsck::RemotePlan& plan) {
   fsck::Report report;
-  if (runtime_.run(check(plan, report)) != 0) {
+  if (access_.runtime().run(check(plan, report)) != 0) {
     report.unchecked(access_.store().name(), Error(Errc::internal, "the check ended unexpectedly"));
   }
   return report;

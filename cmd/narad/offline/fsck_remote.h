@@ -6,7 +6,6 @@
 #include "cmd/narad/common/store_access.h"
 #include "cmd/narad/spec.h"
 #include "internal/offline/fsck/store_check.h"
-#include "pkg/env/real/runtime.h"
 
 namespace narad::cli {
 
@@ -14,16 +13,14 @@ class RemoteCheck {
  public:
   // Returns null without --remote. Makes no request. An error is a usage error.
   static Result<std::unique_ptr<RemoteCheck>> open(const Arguments& args);
-  ~RemoteCheck();
 
   fsck::Report run(const fsck::RemotePlan& plan);
 
  private:
-  explicit RemoteCheck(fsck::StoreCheckOptions options);
+  explicit RemoteCheck(fsck::StoreCheckOptions options) : options_(options) {}
   Task<int> check(fsck::RemotePlan plan, fsck::Report& report);
 
   const fsck::StoreCheckOptions options_;
-  Runtime runtime_;
   StoreAccess access_;
 };
 

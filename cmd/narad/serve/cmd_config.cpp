@@ -130,16 +130,11 @@ Task<int> probe_store(objstore::Store& store, Env& env, const Config::Tiering& t
 // Writes, reads and removes a small object, or only lists a read-only store. Returns the name of
 // the store.
 Result<std::string> try_store(const Config& config, Terminal& terminal) {
-  RuntimeOptions options;
-  options.log.level = LogLevel::error;
-  options.log.format = LogOptions::Format::text;
-  options.log.fd = 2;
-  Runtime runtime(options);
-  StoreAccess access(runtime.env());
+  StoreAccess access;
+  Runtime& runtime = access.runtime();
   NARAD_TRY(access.open(config));
   Result<void> tried = Error(Errc::unavailable, "the test of the store was interrupted");
   runtime.run(probe_store(access.store(), runtime.env(), config.tiering, terminal, tried));
-  runtime.shutdown();
   if (tried) return access.store().name();
   std::string text = cat("tiering.store: ", tried.error().text());
   if (tried.error().has(kCertificateRejected)) {

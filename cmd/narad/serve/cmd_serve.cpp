@@ -35,7 +35,6 @@ namespace narad::cli {
 namespace {
 
 constexpr int kExitBadConfig = 78;  // EX_CONFIG of sysexits.h
-constexpr Nanos kAbandonedJobsWait = std::chrono::seconds(2);
 
 LogLevel level_of(std::string_view name) {
   if (name == "debug") return LogLevel::debug;

@@ -15,7 +15,6 @@ namespace narad {
 namespace {
 
 constexpr std::chrono::milliseconds kPoolRound{100};
-constexpr std::chrono::milliseconds kIdlePoll{5};
 constexpr std::uint64_t kRoundsToHang = 10;
 constexpr std::size_t kPoolThreadsMax = 256;
 
@@ -120,16 +119,14 @@ void RealBlocking::work(Worker& self, std::size_t index) {
     lock.lock();
     --(self.busy_since ? active_ : hung_);
     self.busy_since.reset();
+    if (active_ + hung_ == 0) jobs_ended_.notify_all();
   }
 }
 
 bool RealBlocking::wait_until_idle(std::chrono::nanoseconds limit) {
-  const auto deadline = std::chrono::steady_clock::now() + limit;
-  for (;; std::this_thread::sleep_for(kIdlePoll)) {
-    const std::lock_guard lock(mutex_);
-    if (active_ + hung_ == 0 && queue_.empty()) return true;
-    if (std::chrono::steady_clock::now() >= deadline) return false;
-  }
+  std::unique_lock lock(mutex_);
+  return jobs_ended_.wait_for(lock, limit,
+                              [this] { return active_ + hung_ == 0 && queue_.empty(); });
 }
 
 void RealBlocking::stop() {

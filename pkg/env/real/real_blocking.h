@@ -54,6 +54,7 @@ class RealBlocking final : public Blocking {
   std::size_t hung_ = 0;
   std::uint64_t round_ = 0;  // of the supervisor, which sleeps while no job waits for a thread
   bool supervising_ = false;
+  std::condition_variable jobs_ended_;
   std::condition_variable wake_supervisor_;
   std::thread supervisor_;
 };
