@@ -346,6 +346,11 @@ Task<Result<void>> Importer::match_settings(const TopicDefinition& wanted) {
   patch.retries.max_deliveries.reset();
   patch.retries.dead_letter_topic.reset();
   keep_archive(t, patch);
+  if (starts_archive(t, patch) && patch.keep_acked == kDefaultKeepAckedMs) {
+    report_.notes.push_back(cat("topic ", t.name,
+                                " still frees acked messages after an hour, as its keep_acked_ms "
+                                "says; turn that off if you replay them"));
+  }
   if (std::string changes = reduce_to_changes(patch, t); !changes.empty()) {
     // A new factor would otherwise choose its own.
     if (patch.replication_factor) patch.min_in_sync = wanted.settings.min_in_sync;

@@ -56,6 +56,18 @@ TEST(JobDefaults, TopicThatBecomesAnArchive_KeepsItsAckedMessages) {
             0);
 }
 
+TEST(JobDefaults, ImportMakesAnArchiveButNamesTheHour_ANoteSaysSo) {
+  DefaultsFixture f(kFreeingFeatureLevel);
+  (void)f.created("t");
+  const std::string file = R"({"topics":[{"name":"t","retention_ms":-1,"keep_acked_ms":3600000}]})";
+  const auto has_note = [&] {
+    return f.post("/v1/cluster/import", file).body.find("still frees acked") != std::string::npos;
+  };
+  EXPECT_TRUE(has_note());
+  EXPECT_EQ(f.broker.view()->topics.get("t")->topic.keep_acked, 3'600'000);
+  EXPECT_FALSE(has_note());
+}
+
 TEST(JobDefaults, BelowTheirFeatureLevels_ATopicIsStillCreated) {
   const Topic topic = DefaultsFixture(kBaseFeatureLevel).created("t");
   EXPECT_EQ(topic.backoff(), Backoff());

@@ -162,10 +162,13 @@ std::int64_t default_keep_acked(const Options& options, const metastore::State& 
              : kept;
 }
 
+bool starts_archive(const Topic& topic, const metastore::TopicPatch& patch) {
+  return (!topic.tiered() && patch.local_retention_ms.value_or(0) != 0) ||
+         (topic.retention_ms != 0 && patch.retention_ms == 0);
+}
+
 void keep_archive(const Topic& topic, metastore::TopicPatch& patch) {
-  const bool archives = (!topic.tiered() && patch.local_retention_ms.value_or(0) != 0) ||
-                        (topic.retention_ms != 0 && patch.retention_ms == 0);
-  if (archives && !patch.keep_acked && topic.keep_acked == kDefaultKeepAckedMs)
+  if (starts_archive(topic, patch) && !patch.keep_acked && topic.keep_acked == kDefaultKeepAckedMs)
     patch.keep_acked = 0;
 }
 

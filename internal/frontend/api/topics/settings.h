@@ -56,6 +56,8 @@ void add_default_backoff(const Options& options, const metastore::State& state,
 std::int64_t default_keep_acked(const Options& options, const metastore::State& state,
                                 const metastore::TopicSpec& spec);
 inline constexpr std::int64_t kDefaultKeepAckedMs = 3'600'000;  // with Options::job_defaults
+// Whether the patch starts tiering, or keeps messages forever.
+bool starts_archive(const Topic& topic, const metastore::TopicPatch& patch);
 // A topic that becomes an archive gives up that default, as if it had been created as one.
 void keep_archive(const Topic& topic, metastore::TopicPatch& patch);
 
