@@ -5,6 +5,7 @@
 
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/feature_level.h"
+#include "internal/core/model/key_scan.h"
 #include "internal/messages/broker/carried_copies.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
@@ -159,13 +160,22 @@ Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, cons
   if (!read && read.error().code() == Errc::gone) co_return lease_lost();
   // A running carry would leave a copy of the acked record.
   if (pin->carry && mode == SettleMode::ack) (void)co_await hold_offsets(env_, row.topic, pin);
+  Result<bool> is_at_limit = false;
+  if (mode == SettleMode::extend && read && !read.value().records.empty()) {
+    const StoredRecord& record = read.value().records.front();
+    is_at_limit =
+        co_await pin->delivery->is_at_lease_limit(tenant_of(record.key, record.attributes).key);
+  }
   NARAD_CO_TRY(check_settling(row, pin));
   if (!read) co_return read.error();
   // Proof for an ack without a lease: the handle was made for the record that has its offset now.
   const std::vector<StoredRecord>& records = read.value().records;
   if (records.empty() || !is_handle_of(handle, records.front())) co_return lease_lost();
+  if (!is_at_limit) co_return is_at_limit.error();
   const delivery::Lease lease{handle.offset, delivery::LeaseNonce(handle.nonce)};
-  const delivery::SettleStatus status = pin->delivery->settle_late(mode, lease, visibility);
+  const delivery::SettleStatus status = is_at_limit.value()
+                                            ? delivery::SettleStatus::stale
+                                            : pin->delivery->settle_late(mode, lease, visibility);
   co_return outcome_of(status, *pin->delivery, handle.offset, mode);
 }
 

@@ -309,8 +309,6 @@ SettleStatus Delivery::settle_late(SettleMode mode, Lease lease, Nanos visibilit
   const bool ack = mode == SettleMode::ack;
   // Its key may have another holder.
   if (me.config.ordered && (!ack || me.table.held(lease.offset))) return SettleStatus::stale;
-  if (!ack && me.fair_selector != nullptr && me.fair_selector->is_at_lease_limit(lease.offset))
-    return SettleStatus::stale;
   const SettleStatus status = ack ? me.table.ack_late(me.now(), lease.offset)
                                   : me.table.extend_late(me.now(), lease, visibility);
   if (status == SettleStatus::done) {
@@ -462,6 +460,12 @@ FairOffer Delivery::fair_offer(LeaseCaps caps) {
 }
 
 bool Delivery::is_offer_prepared() { return !state_->selector->needs_preparing(); }
+
+Task<Result<bool>> Delivery::is_at_lease_limit(std::uint64_t key) {
+  auto self = shared_from_this();
+  if (state_->closing || state_->fair_selector == nullptr) co_return false;
+  co_return co_await state_->fair_selector->is_at_lease_limit(key);
+}
 
 Task<Result<KeyList>> Delivery::list_keys(std::uint32_t most, KeyOrder order, Deadline deadline) {
   auto self = shared_from_this();

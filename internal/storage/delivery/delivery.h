@@ -207,7 +207,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   std::vector<SettleStatus> settle_many(Settlement how, const std::vector<Lease>& leases,
                                         Nanos visibility);
   // Acks or extends without a live lease (LeaseTable::ack_late). REQUIRES: the caller has checked
-  // that the lease was one of the record that now has its offset.
+  // that the lease was one of the record that now has its offset, and for an extension
+  // is_at_lease_limit().
   SettleStatus settle_late(SettleMode mode, Lease lease, Nanos visibility);
   // Takes back leases that no client has seen, in memory.
   void revoke(const Revocation& unseen);
@@ -277,6 +278,9 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   FairOffer fair_offer(LeaseCaps caps);
   // Whether that offer is final. If not, a consume with FairTerms::probe() improves it.
   bool is_offer_prepared();
+  // Whether the Tenant::key holds as many leases as it may. A new owner first reads the keys of the
+  // leases that it has resumed. Errors: unavailable (that takes longer), and those of the source.
+  Task<Result<bool>> is_at_lease_limit(std::uint64_t key);
   // Lists up to `most` keys. Errors: those of the source.
   Task<Result<KeyList>> list_keys(std::uint32_t most, KeyOrder order, Deadline deadline);
 

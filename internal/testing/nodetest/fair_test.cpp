@@ -202,6 +202,24 @@ TEST_F(FairTopic, LeaseLimitAndTurns_OutlastEveryChangeOfTheOwner) {
   });
 }
 
+TEST_F(FairTopic, LateExtend_IsRefusedWhileTheKeyIsAtItsLimit) {
+  begin_fair(1);
+  set(parent, &Patch::max_in_flight_per_key, 1);
+  publish(1, "a");
+  const api::LeasedMessage overrun = take(parent, 1, 1s).at(0);
+  publish(1, "a", 0, priority(1));
+  c.sim.run_for(1s);
+  const api::LeasedMessage urgent = take(parent, 1).at(0);
+  ASSERT_EQ(urgent.handle.offset, Offset(1));
+  Settlement late(SettleMode::extend);
+  late.late = true;
+  EXPECT_EQ(settle(parent, overrun, late).error().code(), Errc::gone);
+  restart(2, true);
+  EXPECT_EQ(settle(parent, overrun, late).error().code(), Errc::gone);
+  ack({urgent});
+  EXPECT_TRUE(settle(parent, overrun, late));
+}
+
 TEST_F(FairTopic, RateLimit_WakesALongPollOnAnotherNodeForEachToken) {
   begin_fair(1);
   set(parent, &Patch::max_rate_per_key, kRateUnit / 2);

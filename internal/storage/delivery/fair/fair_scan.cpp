@@ -194,7 +194,7 @@ std::optional<Offset> FairSelector::next_to_identify() const {
 
 // Resumed leases must count for their keys before the scan has reached them.
 std::vector<Offset> FairSelector::unidentified_leases() const {
-  if (rules_.in_flight_max == 0 || !keys_ || (unscanned() == 0 && !keys_->has_unread()) ||
+  if (rules_.in_flight_max == 0 || !keys_ || knows_all_keys() ||
       state_.now() < identifies_leases_at_)
     return {};
   return keys_->unidentified_leases();
@@ -255,6 +255,26 @@ Task<Result<void>> FairSelector::learn_keys(std::size_t records_max) {
   state_.offered = 0;  // so that a waiting consumer goes on
   state_.offer();
   co_return ok();
+}
+
+Task<Result<bool>> FairSelector::is_at_lease_limit(std::uint64_t key) {
+  if (!rules_.fair || rules_.in_flight_max == 0 || key == Tenant::kNoKey) co_return false;
+  const Deadline deadline = Deadline::after(state_.env, kPrepareTime);
+  for (want_keys(); !knows_all_keys() && state_.table.in_flight() > 0; want_keys()) {
+    const std::vector<Offset> unread = keys_ ? keys_->unidentified_leases() : std::vector<Offset>();
+    if (keys_ && unread.empty()) break;
+    if (state_.closing) co_return state_.closing_error();
+    if (deadline.passed(state_.env)) {
+      co_return state_.read_error(
+          Error(Errc::unavailable, "the keys of its leases are not known yet; try again"));
+    }
+    if (unread.empty()) {
+      (void)co_await scan_advanced_.wait_for(deadline.left(state_.env));
+    } else if (const auto read = co_await identify(unread.front(), 1); !read) {
+      co_return state_.read_error(read.error());
+    }
+  }
+  co_return keys_ && keys_->is_at_lease_limit(key);
 }
 
 Task<Result<KeyList>> FairSelector::list_keys(std::uint32_t most, KeyOrder order,

@@ -101,11 +101,6 @@ void FairSelector::catch_up() {
   follow_log();
 }
 
-bool FairSelector::is_at_lease_limit(Offset offset) {
-  catch_up();
-  return keys_ && keys_->is_at_lease_limit(offset);
-}
-
 std::uint64_t FairSelector::room() const {
   const std::uint64_t most = state_.caps.in_flight_max;
   return most - std::min(most, state_.table.in_flight());

@@ -20,8 +20,6 @@ class FairSelector final : public Selector {
   void set_rules(const FairRules& rules);
   // Catches up with the clock and the log.
   void catch_up();
-  // Whether a lease of the record would exceed the limit of its key.
-  bool is_at_lease_limit(Offset offset);
 
   std::uint64_t ready() override;
   bool needs_preparing() override;
@@ -33,8 +31,9 @@ class FairSelector final : public Selector {
   void note_held(const StoredRecord& record) override;
   void forget_log() override;
 
-  // These serve Delivery::fair_offer(), list_keys() and stats().
+  // These serve Delivery::fair_offer(), is_at_lease_limit(), list_keys() and stats().
   FairOffer offer();
+  Task<Result<bool>> is_at_lease_limit(std::uint64_t key);
   Task<Result<KeyList>> list_keys(std::uint32_t most, KeyOrder order, Deadline deadline);
   std::uint64_t unscanned() const;
 
@@ -71,6 +70,7 @@ class FairSelector final : public Selector {
   // Waits for the rest of the scan's head start. Errors: those that keep it from finding a record.
   Task<Result<void>> await_scan(Deadline deadline);
   std::optional<Offset> next_to_identify() const;
+  bool knows_all_keys() const { return unscanned() == 0 && !(keys_ && keys_->has_unread()); }
   std::vector<Offset> unidentified_leases() const;
   // Fails if the next keys all wait for the object store. A selection would then lease nothing, but
   // wake the waiting consumers, which would try again without end.

@@ -448,17 +448,25 @@ TEST_F(FairDelivery, FailedReadOfTheStore_IsReportedAndRepeated) {
   EXPECT_EQ(serve(2), (Offsets{0, 1}));
 }
 
-TEST_F(FairDelivery, LateExtend_IsRefusedWhileTheKeyIsAtItsLimit) {
+TEST_F(FairDelivery, LeaseLimit_CountsResumedLeasesBeforeTheScanReachesThem) {
+  const auto is_at_limit = [&](const char* key) {
+    return world.run(delivery->is_at_lease_limit(tenant_of(key, "").key));
+  };
   begin({true, 1});
-  delivery->set_retry_rules({0, {10'000}});
-  commit(2, "a");
-  options.visibility = 1s;
-  const Lease overrun = one();
-  world.advance(2s);
-  const Lease next = one();
-  EXPECT_EQ(delivery->settle_late(SettleMode::extend, overrun, 1min), SettleStatus::stale);
-  ack(next);
-  EXPECT_EQ(delivery->settle_late(SettleMode::extend, overrun, 1min), SettleStatus::done);
+  commit(20'000, "b");
+  commit(1, "a", with_priority("1"));
+  const Lease held = one();
+  ASSERT_EQ(held.offset, Offset(20'000));
+  data.latency = 200ms;
+  reopen();
+  EXPECT_TRUE(is_at_limit("a").value());
+  EXPECT_FALSE(is_at_limit("b").value());
+  ASSERT_GT(delivery->stats().unscanned, 0u);
+  data.latency = 2s;
+  reopen();
+  EXPECT_EQ(is_at_limit("a").error().code(), Errc::unavailable);
+  ack(held);
+  EXPECT_FALSE(is_at_limit("a").value());
 }
 
 TEST_F(FairDelivery, FailedScanAndDamage_KeepNoRecordFromConsumers) {

@@ -507,10 +507,10 @@ DeliveryLimits FairTable::limits() const {
   return (keys_at_lease_limit_ > 0 ? kLeaseLimit : 0) | (keys_at_rate_limit_ > 0 ? kRateLimit : 0);
 }
 
-bool FairTable::is_at_lease_limit(Offset offset) const {
-  const auto it = tracked_.find(offset);
-  return it != tracked_.end() && rules_.in_flight_max != 0 && is_limited(*it->second.key) &&
-         it->second.key->in_flight >= rules_.in_flight_max;
+bool FairTable::is_at_lease_limit(std::uint64_t key) const {
+  const auto it = keys_.find(key);
+  return it != keys_.end() && rules_.in_flight_max != 0 && is_limited(it->second) &&
+         it->second.in_flight >= rules_.in_flight_max;
 }
 
 bool FairTable::has_tenants() const {

@@ -85,8 +85,8 @@ class FairTable {
   std::uint64_t ready() const { return ready_; }
   // Returns the limits that hold back a key's free records.
   DeliveryLimits limits() const;
-  // Whether the record's key is known, and holds as many leases as it may.
-  bool is_at_lease_limit(Offset offset) const;
+  // Whether the key is known to hold as many leases as it may.
+  bool is_at_lease_limit(std::uint64_t key) const;
   // Whether some unsettled record has a key or a priority, or some key has used a token lately.
   bool has_tenants() const;
   std::uint64_t tracked() const { return tracked_.size(); }
