@@ -259,5 +259,27 @@ TEST(ReadOnlyTopics, OnAMember_ItIsDecommissionedWithAllItsRecords) {
   EXPECT_EQ(consume_all(c, 1, topic), sent);
 }
 
+TEST(ReadOnlyTopics, PartitionMovesBack_TheMoveWaitsUntilTheOldCopyIsDeleted) {
+  Cluster c(1);
+  ASSERT_TRUE(start_three(c));
+  const Topic topic = c.on(1, c.broker(1).create_topic(topic_spec("t", 1))).value();
+  const int home = owner_of(c, topic);
+  const std::set<std::string> sent = produce_some(c, topic, 0, 5);
+  sim::Machine& machine = c.machine(home);
+  ASSERT_TRUE(move_to(c, topic, home % 3 + 1));
+  machine.disk().faults.read_only_below = "/data/topics";
+  order_move(c, topic, home);
+  const auto is_stuck = [&] {
+    const auto* line = machine.log().last("stale copy stays for now");
+    return line != nullptr && line->text.find("is no longer needed") != std::string::npos;
+  };
+  ASSERT_TRUE(c.sim.run_until(is_stuck, 1min));
+  c.sim.run_for(1s);
+  machine.disk().faults.read_only_below.clear();
+  ASSERT_TRUE(c.sim.run_until([&] { return owner_of(c, topic) == home; }, 2min));
+  EXPECT_THAT(segments_in(machine, "quarantine"), testing::IsEmpty());
+  EXPECT_EQ(consume_all(c, 1, topic), sent);
+}
+
 }  // namespace
 }  // namespace narad::node

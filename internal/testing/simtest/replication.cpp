@@ -171,11 +171,6 @@ void World::check_quarantines() {
       // A move of one copy leaves behind the bytes of a commit that a power cut has torn.
       if (plan_.option("one_copy_first", 0) != 0 && reason == QuarantineReason::cut_by_recovery)
         continue;
-      // A move of one copy back to a disk that could not delete the old copy sets that aside.
-      if (as_chars(note).find("where a move installs its copy") != std::string_view::npos &&
-          machine->log().count("stale copy is no longer needed, but stays on its unwritable disk") >
-              0)
-        continue;
       if (!damaged_.empty() && reason == QuarantineReason::damaged_at_owner) continue;
       oracle_.violation(cat(machine->host(), " keeps ", parent_path(path),
                             ", although nothing was lost: ", as_chars(note)));

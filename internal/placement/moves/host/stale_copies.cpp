@@ -55,10 +55,13 @@ Result<void> find_in_topic(FileSystem& fs, const datadir::Disk& disk,
   return ok();
 }
 
-// A redundant copy stays on its disk only because it cannot be removed, so nothing waits for it.
-bool is_redundant(const storage::StuckCopies& stuck, const std::string& directory) {
+// A redundant copy stays on its disk only because it cannot be removed. Nothing waits for it but a
+// move back to that disk, which would have to quarantine it.
+bool may_stay(const storage::StuckCopies& stuck, const std::string& directory,
+              const std::string& disk, const Assignment& row) {
   const auto at = stuck.find(directory);
-  return at != stuck.end() && at->second == storage::StuckCopy::redundant;
+  return at != stuck.end() && at->second == storage::StuckCopy::redundant &&
+         row.target_disk != disk;
 }
 
 Error other_incarnation(const StaleCopy& copy) {
@@ -107,8 +110,10 @@ Task<Result<std::vector<StaleCopy>>> StaleCopies::stale_copies() {
         NARAD_TRY(find_in_topic(fs, disk, *row, self, allowed, old_copies, found));
       }
     }
-    std::erase_if(found,
-                  [&](const StaleCopy& copy) { return is_redundant(stuck, copy.directory); });
+    std::erase_if(found, [&](const StaleCopy& copy) {
+      return may_stay(stuck, copy.directory, copy.disk_id,
+                      *view->assignment(copy.partition.topic, copy.partition.partition));
+    });
     return found;
   };
   co_return co_await blocking(env_, "stale copies", std::move(job));
@@ -118,14 +123,15 @@ Task<Result<bool>> StaleCopies::has_copy(TopicPartition partition) {
   const auto view = metastore_.view();
   const Assignment* row = view->assignment(partition.topic, partition.partition);
   if (row == nullptr) co_return false;
+  const storage::StuckCopies stuck = partitions_.health().stuck_copies();
   std::vector<std::string> paths;
   for (const datadir::Disk& disk : data_.disks()) {
     const bool owns = (row->owner_node == node_id_ && row->owner_disk == disk.id) ||
                       has_replica_on(*row, node_id_, disk.id);
-    if (disk.missing.empty() && !owns) paths.push_back(datadir::partition_path(disk, partition));
+    std::string path = datadir::partition_path(disk, partition);
+    if (disk.missing.empty() && !owns && !may_stay(stuck, path, disk.id, *row))
+      paths.push_back(std::move(path));
   }
-  const storage::StuckCopies stuck = partitions_.health().stuck_copies();
-  std::erase_if(paths, [&](const std::string& path) { return is_redundant(stuck, path); });
   auto job = [&fs = env_.fs, paths = std::move(paths)]() -> Result<bool> {
     for (const std::string& path : paths) {
       NARAD_TRY(const bool there, exists(fs, path));
@@ -187,12 +193,10 @@ Task<Result<void>> StaleCopies::reclaim(StaleCopy copy, LocalCopy seen) {
   NARAD_CO_TRY(co_await partitions_.with_closed(copy.partition, std::move(may), std::move(work),
                                                 copy.disk_id));
   old_copies_.erase(copy.partition);
-  if (unwritable && partitions_.health().note_stuck(copy.disk_id, copy.directory,
-                                                    storage::StuckCopy::redundant)) {
-    NARAD_LOG_INFO(env_.log, "stale copy is no longer needed, but stays on its unwritable disk",
-                   {"directory", copy.directory});
-  }
-  co_return ok();
+  if (!unwritable) co_return ok();
+  (void)partitions_.health().note_stuck(copy.disk_id, copy.directory,
+                                        storage::StuckCopy::redundant);
+  co_return Error(Errc::unavailable, "it is no longer needed, but its disk cannot be written");
 }
 
 Task<Result<std::string>> StaleCopies::quarantine(StaleCopy copy, LocalCopy seen, std::string why) {
