@@ -31,6 +31,15 @@ class WrongClock : public QueueTest {
     produce(1);
     step(1, -kYear);
   }
+  // The partition holds a message that is due in two minutes.
+  void start_owner_ahead_beside_a_dead_member() {
+    begin(3);
+    accept(parent, 1, delayed_by(2min));
+    c.sim.run_for(5s);
+    c.machine(3).kill(sim::Machine::Kill::power_cut);
+    restart(2, false, [&] { step(2, kYear); });
+    EXPECT_LT(c.running(2).node.clock().wall(), c.machine(1).clock().wall() + 3s);
+  }
   void backdate_files(int node) {
     const UnixMillis then(c.machine(node).clock().wall_millis().value() - 7'200'000);
     for (const std::string& path : files(node))
@@ -109,12 +118,7 @@ TEST_F(WrongClock, MemberIsAYearAhead_ItsCommitsAndDelaysUseTheClustersTime) {
 }
 
 TEST_F(WrongClock, OwnerStartsAYearAheadWhileAMemberIsDown_ReleasesNoDelayedMessage) {
-  begin(3);
-  accept(parent, 1, delayed_by(2min));
-  c.sim.run_for(5s);
-  c.machine(3).kill(sim::Machine::Kill::power_cut);
-  restart(2, false, [&] { step(2, kYear); });
-  EXPECT_LT(c.running(2).node.clock().wall(), c.machine(1).clock().wall() + 3s);
+  start_owner_ahead_beside_a_dead_member();
   EXPECT_THAT(take(parent), IsEmpty());
   c.sim.run_for(2min);
   EXPECT_THAT(take(parent), SizeIs(1));
@@ -122,12 +126,7 @@ TEST_F(WrongClock, OwnerStartsAYearAheadWhileAMemberIsDown_ReleasesNoDelayedMess
 
 TEST_F(WrongClock, OwnerStartsAYearAheadDuringAnUpgrade_ReleasesNoDelayedMessage) {
   options.release = {"0.13.0", kMachineFaultsFeatureLevel - 1};
-  begin(3);
-  accept(parent, 1, delayed_by(2min));
-  c.sim.run_for(5s);
-  c.machine(3).kill(sim::Machine::Kill::power_cut);
-  restart(2, false, [&] { step(2, kYear); });
-  EXPECT_LT(c.running(2).node.clock().wall(), c.machine(1).clock().wall() + 3s);
+  start_owner_ahead_beside_a_dead_member();
   EXPECT_THAT(take(parent), IsEmpty());
 }
 
