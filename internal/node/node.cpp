@@ -434,7 +434,8 @@ void Node::Impl::open_replication() {
                                  config.replication.return_after,
                                  clock.get(),
                                  [this](const TopicPartition& id) { moves->sweep_old_copy(id); },
-                                 [this] { return stalled(); }};
+                                 [this] { return stalled(); },
+                                 options.reserve};
   if (options.wrap_replica_metastore)
     wrapped_metastore = options.wrap_replica_metastore(*metastore);
   metastore::Proposer& proposer = wrapped_metastore ? *wrapped_metastore : *metastore;

@@ -198,9 +198,8 @@ Task<Result<void>> Context::hand_over(TopicPartition id, Row row, PartitionRepli
   co_return co_await propose(std::move(change));
 }
 
-Task<Result<void>> Context::resign(TopicPartition id, Row row, std::string why,
-                                   std::function<void()> proposing) {
-  const std::vector<MemberAnswer> answers = co_await ask_in_sync(id, row, [] {});
+Task<Result<PartitionReplica>> Context::choose_successor(TopicPartition id, Row row) {
+  const std::vector<MemberAnswer> answers = co_await ask_in_sync(std::move(id), row, [] {});
   const MemberAnswer* best = nullptr;
   for (const MemberAnswer& answer : answers) {
     if (!answer.state || answer.state->failing) continue;
@@ -208,8 +207,15 @@ Task<Result<void>> Context::resign(TopicPartition id, Row row, std::string why,
     if (best == nullptr || is_ahead(*answer.state, *best->state)) best = &answer;
   }
   if (best == nullptr) co_return Error(Errc::unavailable, "no in-sync follower can take over");
+  co_return best->replica;
+}
+
+Task<Result<void>> Context::resign(TopicPartition id, Row row, std::string why,
+                                   std::function<void()> proposing) {
+  NARAD_CO_TRY(PartitionReplica successor, co_await choose_successor(id, row));
   proposing();
-  co_return co_await hand_over(std::move(id), std::move(row), best->replica, true, std::move(why));
+  co_return co_await hand_over(std::move(id), std::move(row), std::move(successor), true,
+                               std::move(why));
 }
 
 }  // namespace narad::replication

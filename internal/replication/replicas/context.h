@@ -22,6 +22,10 @@
 #include "internal/storage/transfer/throttle.h"
 #include "pkg/async/event.h"
 
+namespace narad::datadir {
+class DiskReserve;
+}
+
 namespace narad::replication {
 
 inline constexpr std::string_view kStatePath = "/peer/v1/replica/state";
@@ -41,6 +45,7 @@ struct Options {
   // Whether a disk of this node is stalled. Its followers then refuse all calls, so that the owners
   // drop them without waiting.
   std::function<bool()> disk_stalled = [] { return false; };
+  datadir::DiskReserve* reserve = nullptr;  // may be null; must outlive the service
 };
 
 // Totals since the process started.
@@ -130,8 +135,9 @@ class Context {
   // min_in_sync allows it.
   Task<Result<void>> hand_over(TopicPartition id, Row row, PartitionReplica successor, bool leave,
                                std::string why);
-  // Hands the partition over to the healthy member that is furthest ahead. Fails if there is none.
-  // Calls `proposing` before the change can take effect.
+  // Returns the healthy member that is furthest ahead. Fails if there is none.
+  Task<Result<PartitionReplica>> choose_successor(TopicPartition id, Row row);
+  // Hands the partition over to that member. Calls `proposing` before the change can take effect.
   Task<Result<void>> resign(
       TopicPartition id, Row row, std::string why, std::function<void()> proposing = [] {});
 
@@ -156,7 +162,7 @@ class Context {
   // The closed partitions whose hand-over is being proposed. `changed` is notified of a removal.
   std::multiset<TopicPartition> given_away;
   // The partitions whose owner has withdrawn a tail. Their next epoch begins with a seal.
-  std::set<TopicPartition> to_seal;
+  std::set<TopicPartition> withdrawn;
   // The partitions that this process has lost without a hand-over, until a successor has sent its
   // consumer state. Their delivery counts may be from after the change of owner.
   std::set<TopicPartition> replaced;

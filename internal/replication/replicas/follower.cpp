@@ -1,6 +1,7 @@
 #include "internal/replication/replicas/follower.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <utility>
 
 #include "internal/core/model/data_missing.h"
@@ -8,6 +9,7 @@
 #include "internal/core/model/feature_level.h"
 #include "internal/replication/replicas/follower_expiry.h"
 #include "internal/replication/replicas/replica_files.h"
+#include "internal/storage/datadir/disk_reserve.h"
 #include "internal/storage/delivery/journal/lease_journal.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
@@ -405,32 +407,48 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
   co_return state;
 }
 
-Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall& call,
-                                           const storage::Pin& pin) {
-  NARAD_CO_TRY(check(caller, call.to));
+Task<Result<void>> Followers::write_chunk(const storage::Pin& pin,
+                                          std::shared_ptr<const seglog::Chunk> chunk,
+                                          datadir::DiskReserve* lender, bool& is_only_full) {
   const auto must_reopen = std::make_shared<bool>(false);
-  Partition::LogJob append = [chunk = std::make_shared<const seglog::Chunk>(
-                                  std::move(call.chunk).value_or(seglog::Chunk{})),
-                              must_reopen](seglog::SegmentedLog& files) {
+  Partition::LogJob append = [chunk = std::move(chunk), lender, directory = pin->log->directory(),
+                              must_reopen](seglog::SegmentedLog& files) -> Result<void> {
     *must_reopen = files.must_reopen();
+    if (lender != nullptr && !lender->lend(directory, chunk->bytes.size()))
+      return Error::system(ENOSPC, cat("write to ", directory));
     return files.append_chunk(*chunk);
   };
   const Result<void> appended = co_await pin->log->with_log("follower append", std::move(append));
   if (appended) co_return ok();
-  if (!pin->log->closed()) context_.note_write_failure(call.to.id);
+  if (!pin->log->closed()) context_.note_write_failure(pin->id);
   if (*must_reopen) co_await context_.partitions.close_vanished(pin.shared());
+  is_only_full = is_disk_full(appended.error()) && !*must_reopen && !pin->log->latched();
+  co_return appended;
+}
+
+Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall& call,
+                                           const storage::Pin& pin) {
+  NARAD_CO_TRY(check(caller, call.to));
+  const auto chunk =
+      std::make_shared<const seglog::Chunk>(std::move(call.chunk).value_or(seglog::Chunk{}));
+  bool is_only_full = false;
+  const Result<void> appended = co_await write_chunk(pin, chunk, nullptr, is_only_full);
+  if (!is_only_full) co_return appended;
   // Only the rest of the call can lead to free space. The answer's end shows that the records are
   // missing. An owner of an earlier release would send them again without a pause.
   const ReplicaState own = state_now(*pin.shared());
-  const bool only_full = is_disk_full(appended.error()) && !*must_reopen && !pin->log->latched() &&
-                         own.end.offset >= call.committed &&
-                         context_.metastore.view()->feature_level >= kFreeingFeatureLevel;
-  if (!only_full) co_return appended;
+  if (own.end.offset < call.committed ||
+      context_.metastore.view()->feature_level < kFreeingFeatureLevel)
+    co_return appended;
   if (own.last_epoch == call.to.epoch) co_return ok();
   NARAD_CO_TRY(const Row row, check(caller, call.to));
-  if (row->promoted_epoch > own.last_epoch || !context_.is_complete(call.to.id, own))
-    co_return appended;
-  co_return appended.error().with_reason(reasons::kCompleteButFull);
+  if (row->promoted_epoch <= own.last_epoch && context_.is_complete(call.to.id, own))
+    co_return appended.error().with_reason(reasons::kCompleteButFull);
+  // Nothing proves that the owner may withdraw its tail, and the epoch's marker lies behind that.
+  const bool is_needed =
+      row->is_in_sync({context_.node_id, call.to.disk}) && row->in_sync.size() <= row.min_in_sync;
+  if (!is_needed || context_.options.reserve == nullptr) co_return appended;
+  co_return co_await write_chunk(pin, chunk, context_.options.reserve, is_only_full);
 }
 
 Task<Result<HeldLeases>> Followers::take_leases(const std::string& caller, AppendCall& call,

@@ -170,7 +170,7 @@ Task<Result<bool>> Owner::begin_epoch(Row row) {
     co_return marked.error();
   }
   // After a failure, the next write or seal tries again.
-  if (context_.to_seal.erase(id_) > 0) (void)co_await log_->seal();
+  if (context_.withdrawn.erase(id_) > 0) (void)co_await log_->seal();
   ++context_.stats.epochs_begun;
   const Row now = current();
   co_return now && now->owner_epoch == number;
@@ -193,7 +193,8 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
   const Completeness completeness = log_->view()->may_lack_markers ? Completeness::suspect
                                     : proven                       ? Completeness::proven
                                                                    : Completeness::unknown;
-  const bool has_withdrawn = completeness == Completeness::proven && context_.to_seal.contains(id_);
+  const bool has_withdrawn =
+      completeness == Completeness::proven && context_.withdrawn.contains(id_);
   const Takeover takeover = decide_takeover(
       *row, row.min_in_sync, own_state(), std::min(completeness, completeness_of_leases(others)),
       others, static_cast<std::size_t>(spares), has_withdrawn);

@@ -23,8 +23,16 @@ void Owner::go_on_without_space(const Error& why) {
     tasks_.spawn("replica owner: resign", resign_while_full(std::string(why.text())));
 }
 
+// Only a planned hand-over passes on the youngest leases and acks, but it may fail for lack of
+// space.
 Task<void> Owner::resign_while_full(std::string why) {
-  if (const Row row = current()) (void)co_await context_.resign(id_, row, std::move(why));
+  Result<PartitionReplica> successor = Error(Errc::not_owner, "the ownership has ended");
+  if (const Row row = current()) successor = co_await context_.choose_successor(id_, row);
+  if (successor) {
+    begin_hand_over({successor.value()}, true);
+    co_await hand_over_ended();
+    if (const Row row = current()) (void)co_await context_.resign(id_, row, std::move(why));
+  }
   co_await sleep_for(context_.env, kResignWhileFullInterval);
   seeking_space_ = false;
 }
@@ -60,7 +68,7 @@ Task<void> Owner::withdraw(seglog::Position from) {
   };
   if (!co_await log_->with_log("replica withdrawal", std::move(job))) co_return;
   context_.note_complete(id_, shorter);
-  context_.to_seal.insert(id_);
+  context_.withdrawn.insert(id_);
   NARAD_LOG_INFO(context_.env.log, "withdrew records that could not be committed",
                  {"partition", to_string(id_)}, {"offset", from.offset});
 }

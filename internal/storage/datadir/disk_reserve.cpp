@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -18,6 +19,8 @@ namespace {
 // only the rest of one piece.
 constexpr std::uint64_t kPieces = 32;
 constexpr std::uint64_t kShareOfVolume = 32;
+// While the reserve is in use, records leave the space of this many pieces to other writes.
+constexpr std::uint64_t kPiecesLeftFree = 2;
 
 // The probe of a disk counts too: it must fail where message data would.
 bool holds_messages(std::string_view path) {
@@ -144,14 +147,15 @@ std::uint64_t DiskReserve::piece_bytes(const DiskSpace& space) const {
 Result<void> DiskReserve::check_room_for_records(const std::string& path, std::uint64_t bytes) {
   if (!in_use_) return ok();
   const auto space = inner_.space(parent_path(path));
-  if (!space || space.value().available >= bytes + 2 * piece_bytes(space.value())) return ok();
+  if (!space || space.value().available >= bytes + kPiecesLeftFree * piece_bytes(space.value()))
+    return ok();
   return Error::system(ENOSPC, cat("write ", path));
 }
 
-bool DiskReserve::release_for(const std::string& path) {
-  in_use_ = true;
-  const auto full = inner_.stat(parent_path(path));
-  if (!full) return false;
+std::vector<std::string> DiskReserve::pieces_for(const std::string& directory) {
+  std::vector<std::string> pieces;
+  const auto full = inner_.stat(directory);
+  if (!full) return pieces;
   for (const std::string& disk : disks_) {
     const auto places = work_directories(inner_, disk, WorkKind::reserve);
     if (!places) continue;
@@ -159,13 +163,38 @@ bool DiskReserve::release_for(const std::string& path) {
       const auto there = inner_.stat(place);
       if (!there || there.value().volume != full.value().volume) continue;
       const auto names = inner_.list(place);
-      if (!names || names.value().empty()) continue;
-      // Proof: refill_directory() made it, and it holds nothing. Another job may be faster.
-      const auto removed = inner_.remove(join_path(place, names.value().back()));
-      if (removed || removed.error().code() == Errc::not_found) return true;
+      if (!names) continue;
+      for (const std::string& name : names.value() | std::views::reverse)
+        pieces.push_back(join_path(place, name));
     }
   }
-  return false;
+  return pieces;
+}
+
+bool DiskReserve::release(const std::string& piece) {
+  // Proof: refill_directory() made it, and it holds nothing. Another job may be faster.
+  const auto removed = inner_.remove(piece);
+  return removed || removed.error().code() == Errc::not_found;
+}
+
+bool DiskReserve::release_for(const std::string& path) {
+  in_use_ = true;
+  return std::ranges::any_of(pieces_for(parent_path(path)),
+                             [this](const std::string& piece) { return release(piece); });
+}
+
+bool DiskReserve::lend(const std::string& directory, std::uint64_t bytes) {
+  const auto space = inner_.space(directory);
+  const std::uint64_t piece = space ? piece_bytes(space.value()) : 0;
+  if (piece == 0) return false;
+  const std::uint64_t wanted = bytes + kPiecesLeftFree * piece;
+  const std::uint64_t count =
+      (wanted - std::min(wanted, space.value().available) + piece - 1) / piece;
+  const std::vector<std::string> pieces = pieces_for(directory);
+  if (pieces.size() < count + kPieces / 2) return false;
+  in_use_ = true;
+  return std::ranges::all_of(pieces | std::views::take(count),
+                             [this](const std::string& path) { return release(path); });
 }
 
 DiskReserve::Level DiskReserve::refill(const std::vector<std::string>& disks) {

@@ -5,9 +5,9 @@
 // The reserve is a directory of allocated files on each volume. DiskReserve wraps the node's file
 // system: when a write fails with ENOSPC it deletes one of those files and tries again at once, so
 // that another program has no time to take the space. Message data (WAL and log segments, staged
-// copies) never draws on the reserve, and segments leave its released files' space to other writes.
-// The markers of a replicated log are no message data. Thread-safe, like every FileSystem. Calls
-// block.
+// copies) draws on the reserve only through lend(), and segments leave its released files' space to
+// other writes. The markers of a replicated log are no message data. Thread-safe, like every
+// FileSystem. Calls block.
 #include <atomic>
 #include <cstdint>
 #include <string>
@@ -35,6 +35,9 @@ class DiskReserve final : public FileSystem {
   Level refill(const std::vector<std::string>& disks);
   // Returns the bytes that the reserves of one disk hold now. Changes nothing.
   Result<std::uint64_t> held(const std::string& disk);
+  // Makes room for records of that size in a segment in `directory`. Returns false, and releases
+  // nothing, if less than half of the volume's reserve would be left.
+  bool lend(const std::string& directory, std::uint64_t bytes);
 
   Result<std::unique_ptr<File>> open(const std::string& path, OpenMode mode) override;
   Result<void> rename(const std::string& from, const std::string& to) override;
@@ -62,6 +65,9 @@ class DiskReserve final : public FileSystem {
   // Repeats `call` while it fails with a full disk and part of the reserve can be released.
   template <class F>
   auto with_reserve(const std::string& path, F call) -> decltype(call());
+  // Returns the paths of the pieces on the volume of `directory`.
+  std::vector<std::string> pieces_for(const std::string& directory);
+  bool release(const std::string& piece);
   bool release_for(const std::string& path);
   Result<Level> refill_directory(const std::string& directory);
 

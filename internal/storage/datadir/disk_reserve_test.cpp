@@ -57,6 +57,19 @@ TEST_F(Reserve, DiskIsFull_MarkerGetsAPieceAndRecordsNotItsRest) {
   EXPECT_TRUE(write_all(*segment.value(), as_bytes("x"), marker.size()));
 }
 
+TEST_F(Reserve, Lend_MakesRoomForRecordsWhileHalfIsLeft) {
+  ASSERT_EQ(reserve.refill({"/data"}).held, kReserve);
+  ASSERT_TRUE(fs.open("/data/topics/0.log", OpenMode::create));
+  fill_up(fs);
+  const auto segment = reserve.open("/data/topics/0.log", OpenMode::read_write);
+  const Bytes records(kReserve / 4);
+  ASSERT_TRUE(reserve.lend("/data/topics", records.size()));
+  EXPECT_TRUE(write_all(*segment.value(), records, 0));
+  const std::uint64_t left = reserve.held("/data").value();
+  EXPECT_FALSE(reserve.lend("/data/topics", records.size()));
+  EXPECT_EQ(reserve.held("/data").value(), left);
+}
+
 TEST_F(Reserve, InUse_RecordsCanBeOverwrittenButNotExtended) {
   ASSERT_EQ(reserve.refill({"/data"}).held, kReserve);
   ASSERT_TRUE(replace_file(fs, "/data/topics/0.log", as_bytes("records")));

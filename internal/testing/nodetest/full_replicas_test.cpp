@@ -208,8 +208,8 @@ TEST_F(FullReplicas, FollowersLackSpace_OwnerCrashesAndServes) {
 }
 
 // A follower's disk may have been restored to an earlier state while it was down.
-TEST_F(FullReplicas, FollowersRestartToo_OwnerKeepsItsTail) {
-  leave_a_tail({});
+TEST_F(FullReplicas, FollowersRestartToo_OwnerKeepsItsTailAndOneTakesItFromItsReserve) {
+  leave_a_tail(kOrderedJobs);
   const std::size_t withdrawals = c.machine(2).log().count(kTailWithdrawn);
   restart(2, false, [&] {
     for (const int node : {1, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
@@ -217,9 +217,10 @@ TEST_F(FullReplicas, FollowersRestartToo_OwnerKeepsItsTail) {
   });
   c.sim.run_for(30s);
   EXPECT_LE(c.machine(2).log().count(kTailWithdrawn), withdrawals);
-  for (const int node : {1, 3}) ASSERT_TRUE(c.machine(node).disk().remove("/other"));
-  c.sim.run_for(30s);
   EXPECT_EQ(finish_all().size(), 25U);
+  c.sim.run_for(2min);
+  EXPECT_TRUE(submit(5));
+  EXPECT_EQ(row(parent).in_sync.size(), 3U);
 }
 
 TEST_F(FullReplicas, FollowersLackSpace_AcksFreeTheSegmentAndTheTailIsCommitted) {
@@ -240,6 +241,21 @@ TEST_F(FullReplicas, TailBeginsASegment_FollowersSealAndFreeThePreviousOne) {
   c.sim.run_for(30s);
   EXPECT_TRUE(commit(tail));
   EXPECT_EQ(finish_all(), (std::set{20, 21, 22, 23, 24}));
+}
+
+TEST_F(FullReplicas, OnlyTheOwnerIsFull_ItsYoungestLeasesGoOnAtItsSuccessor) {
+  begin_with_reserves({});
+  ASSERT_TRUE(submit(2));
+  c.sim.run_for(2s);
+  const auto jobs = take(parent);
+  ASSERT_EQ(jobs.size(), 2U);
+  ASSERT_TRUE(settle(parent, jobs[0], SettleMode::ack));
+  leave_free(2, 0);
+  ASSERT_FALSE(submit(5));
+  c.sim.run_for(3s);
+  ASSERT_NE(owner_of(c, parent), 2);
+  EXPECT_THAT(take(parent), ::testing::IsEmpty());
+  EXPECT_TRUE(settle(parent, jobs[1], SettleMode::ack));
 }
 
 TEST_F(FullReplicas, EveryDiskIsFull_CommitsThatFailStopNoConsumer) {
