@@ -27,7 +27,9 @@ bool expired(const LocalCopy& copy, std::size_t i, const SweepTerms& t, std::int
   if (t.remote.active() && copy.log && end_of(copy, i) <= t.remote.start) return true;
   const LocalSegment& s = copy.segments[i];
   const UnixMillis written = seglog::written_at({s.mtime, s.last_commit}, t.now);
-  if (t.retention_ms <= 0 || !t.clock_trusted || written > t.now) return false;
+  // The time of a padded segment is an upper bound, which may be ahead of a correct clock.
+  const bool is_misdated = written > t.now.plus(seglog::kPaddedTimeLagMs);
+  if (t.retention_ms <= 0 || !t.clock_trusted || is_misdated) return false;
   return t.now.value() - written.value() > t.retention_ms - ahead_ms;
 }
 

@@ -4,6 +4,8 @@
 
 #include <functional>
 
+#include "pkg/seglog/segment_age.h"
+
 namespace narad::moves {
 namespace {
 
@@ -206,6 +208,18 @@ TEST(SweepRules, SegmentThatExpiresWithinMinutes_MayBeGoneAtTheOwner) {
   EXPECT_EQ(verdict(c, l), SweepVerdict::reclaim);
   c.segments[0].mtime = UnixMillis(90 * kHour + 10 * 60'000);  // in ten
   EXPECT_EQ(verdict(c, l), SweepVerdict::quarantine);
+}
+
+TEST(SweepRules, PaddedSegmentWithARetentionOfSeconds_MayBeGoneAtTheOwner) {
+  SweepTerms brief = terms();
+  brief.retention_ms = 2'000;
+  LocalCopy c = copy();
+  Listing l = owner();
+  l.segments.erase(l.segments.begin());
+  c.segments[0].mtime = brief.now.plus(seglog::kPaddedTimeLagMs - 3'000);
+  EXPECT_EQ(classify_stale_copy(c, l, brief).verdict, SweepVerdict::reclaim);
+  c.segments[0].mtime = brief.now.plus(seglog::kPaddedTimeLagMs + 1);
+  EXPECT_EQ(classify_stale_copy(c, l, brief).verdict, SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, DUR_5_an_undurable_copy_is_left_five_minutes) {
