@@ -127,6 +127,14 @@ TEST(CaughtUp, NodeThatWasAway_SaysSoOnlyWithAllThatWasAnsweredMeanwhile) {
     c.net.partition({away - 1});
     ASSERT_TRUE(c.sim.run_until([&] { return !caught_up(); }, 1min));
     c.sim.run_for(20s);
+    // These take several appends, so the read index arrives before the last entry.
+    api::Broker& broker = c.broker(leader);
+    const Topic large = c.on(leader, broker.create_topic(topic_spec(cat("large", n), 1))).value();
+    for (std::uint32_t version = 1; version <= 8; ++version) {
+      const std::string schema = cat(R"({"title":")", version, std::string(200'000, 'x'), R"("})");
+      ASSERT_TRUE(
+          c.on(leader, broker.put_schema({large.name, large.incarnation, version, schema})));
+    }
     const std::string name = cat("t", n);
     auto made = std::make_shared<bool>(false);
     c.running(leader).tasks.spawn("create", create_and_flag(&c.running(leader), name, made));

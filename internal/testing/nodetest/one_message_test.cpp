@@ -249,7 +249,9 @@ TEST_F(OneMessage, OwnerIsLostRightAfterAReschedule_TheNewTimeHolds) {
   begin(3);
   replicate();
   const MessagePtr sent = accept(parent, 1, delayed_by(1h));
-  ASSERT_TRUE(reschedule(sent, 0ms));
+  c.sim.run_for(2s);
+  // The answer of the owner itself takes no time, in which an entry could reach the followers.
+  ASSERT_TRUE(c.on(2, queues(2).change(row_of(parent), {sent->id}, 0ms)));
   lose_owner();
   EXPECT_EQ(take(parent).size(), 1u);
 }
