@@ -7,6 +7,8 @@ namespace {
 
 // A message has waited clearly longer than another if it is twice as old, and older by this much.
 constexpr std::int64_t kClearlyOlderMs = 100;
+// While one consume renews an offer, the others use the old one, unless it is this many pauses old.
+constexpr int kOutdatedPauses = 3;
 
 }  // namespace
 
@@ -87,8 +89,13 @@ std::vector<std::string> OwnerTurns::take_probes(const std::vector<std::string>&
     Owner& owner = owners_[node];
     // Probes take at most a fifth of a consumer's time, also over a slow link.
     const Time pause = std::max(kProbeEvery, 5 * owner.round_trip);
-    if (owner.offered_at && (!has_tenants || now - *owner.offered_at < pause)) continue;
-    owner.offered_at = now;
+    if (owner.offered_at && !has_tenants) continue;
+    if (const Time age = now - owner.offered_at.value_or(now - pause); age >= pause) {
+      owner.is_outdated = age >= kOutdatedPauses * pause;
+      owner.offered_at = now;
+    } else if (!owner.is_outdated) {
+      continue;
+    }
     due.push_back(node);
   }
   return due;
@@ -100,6 +107,7 @@ void OwnerTurns::on_probed(const std::string& node, const Answer& answer, Time n
   owner.took = answer.took;
   if (!answer.oldest) owner.round_trip = answer.took;
   owner.offer = answer.offer;
+  owner.is_outdated = false;
   owner.offered_at = now;
 }
 

@@ -86,6 +86,7 @@ class OwnerTurns {
     Time messages_took{0};  // the longest of the recent answers that had some
     FairOffer offer;
     std::optional<Time> offered_at;  // or probed, if that is later
+    bool is_outdated = false;        // the offer, until that probe has been answered
   };
   void note_asked(Owner& owner, Time now) const;
 

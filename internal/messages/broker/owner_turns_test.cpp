@@ -79,6 +79,24 @@ TEST(OwnerPatience, OutlastsTheAnswersWithMessages_HoweverQuickTheEmptyOnesAre) 
   EXPECT_EQ(turns.patience("b"), OwnerTurns::kAskEvery);
 }
 
+TEST(OwnerProbes, OfferFromBeforeALull_IsUsedByNoConcurrentConsume) {
+  OwnerTurns turns;
+  const auto probes = [&](OwnerTurns::Time now) {
+    return !turns.take_probes({"b"}, true, now).empty();
+  };
+  turns.on_probed("b", {}, 1s);
+  EXPECT_TRUE(probes(1010ms));
+  EXPECT_FALSE(probes(1011ms));
+  EXPECT_TRUE(probes(2s));
+  EXPECT_TRUE(probes(2001ms));
+  turns.on_probed("b", {}, 2002ms);
+  EXPECT_FALSE(probes(2003ms));
+  // An owner that never answers is not asked by every consume.
+  EXPECT_TRUE(probes(3s));
+  EXPECT_TRUE(probes(3010ms));
+  EXPECT_FALSE(probes(3011ms));
+}
+
 TEST(OwnerProbes, SlowAnswerWithMessages_PostponesNoProbe) {
   OwnerTurns turns;
   turns.on_probed("b", {.oldest = {}, .took = 4ms}, 1s);

@@ -50,7 +50,9 @@ std::size_t TenantOracle::unfinished(std::string_view key) const {
       unfinished_, [&](std::uint64_t number) { return jobs_[number].key == key; }));
 }
 
-void TenantOracle::ending(std::uint64_t number) { held_[jobs_.at(number).key].erase(number); }
+void TenantOracle::ending(const Delivered& message) {
+  held_[{jobs_.at(message.number).key, message.partition}].erase(message.number);
+}
 
 void TenantOracle::acked(std::uint64_t number) {
   unfinished_.erase(number);
@@ -71,7 +73,7 @@ void TenantOracle::responded(Time began, Time now, const std::vector<Delivered>&
     ++response.messages;
     if (one.priority != kFirstPriority) ++response.below_first;
     if (one.key == kFlood) ++window_.flood_deliveries;
-    check_limits(one, now);
+    check_limits(one, message.partition, now);
     if (message.deliveries > 1) continue;
     const Time visible = visible_at(one, message.offset);
     if (one.quiet) check_quiet(one, visible, now);
@@ -80,9 +82,9 @@ void TenantOracle::responded(Time began, Time now, const std::vector<Delivered>&
   responses_.push_back(response);
 }
 
-void TenantOracle::check_limits(const Job& job, Time now) {
+void TenantOracle::check_limits(const Job& job, PartitionId partition, Time now) {
   const FairRules& rules = setup_.rules;
-  std::set<std::uint64_t>& held = held_[job.key];
+  std::set<std::uint64_t>& held = held_[{job.key, partition}];
   held.insert(job.number);
   if (job.key.empty()) return;
   if (rules.in_flight_max != 0 && held.size() >= rules.in_flight_max) {
@@ -91,7 +93,7 @@ void TenantOracle::check_limits(const Job& job, Time now) {
       fail(now, cat("workers hold ", held.size(), " messages of key ", job.key));
   }
   if (rules.interval == Time(0)) return;
-  std::vector<Time>& times = delivered_at_[job.key];
+  std::vector<Time>& times = delivered_at_[{job.key, partition}];
   times.push_back(now);
   for (std::size_t i = 0; i < times.size(); ++i) {
     const Time span = now - times[i];
@@ -145,7 +147,11 @@ void TenantOracle::tick(Time now) {
     return;
   }
   if (window_.ticks++ == 0) window_ = {1, 0, 0, now};
-  window_.slow_leases += held_[std::string(kSlow)].size();
+  std::size_t most = 0;
+  for (auto it = held_.lower_bound({std::string(kSlow), PartitionId(0)});
+       it != held_.end() && it->first.first == kSlow; ++it)
+    most = std::max(most, it->second.size());
+  window_.slow_leases += most;
   if (now - window_.began < kTenantWindow) return;
   check_window(now);
   window_ = {};

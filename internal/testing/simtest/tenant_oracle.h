@@ -37,6 +37,7 @@ class TenantOracle {
     std::uint64_t number = 0;
     Offset offset{0};
     std::uint32_t deliveries = 1;
+    PartitionId partition{0};
   };
 
   explicit TenantOracle(Setup setup) : setup_(setup) {}
@@ -54,7 +55,7 @@ class TenantOracle {
 
   void responded(Time began, Time now, const std::vector<Delivered>& messages);
   // Call before the worker sends its ack or nack.
-  void ending(std::uint64_t number);
+  void ending(const Delivered& message);
   void acked(std::uint64_t number);
   // Call at regular times.
   void tick(Time now);
@@ -74,6 +75,8 @@ class TenantOracle {
     std::uint64_t messages = 0;
     std::uint64_t below_first = 0;  // those of them that do not have the first priority
   };
+  // Each partition serves and limits a key by itself, and a reroute puts a key into several.
+  using Share = std::pair<std::string, PartitionId>;
   struct Window {  // five calm seconds with the standing backlogs
     std::uint64_t ticks = 0;
     std::uint64_t slow_leases = 0;  // added up over the ticks
@@ -82,7 +85,7 @@ class TenantOracle {
   };
 
   Time visible_at(const Job& job, Offset offset) const;
-  void check_limits(const Job& job, Time now);
+  void check_limits(const Job& job, PartitionId partition, Time now);
   void check_quiet(const Job& job, Time visible, Time now);
   void check_priority(const Job& job, Time visible, Time now);
   void check_window(Time now);
@@ -96,8 +99,8 @@ class TenantOracle {
   bool flooded_ = false;
 
   std::vector<Response> responses_;  // since the last disturbance
-  std::map<std::string, std::set<std::uint64_t>, std::less<>> held_;
-  std::map<std::string, std::vector<Time>> delivered_at_;
+  std::map<Share, std::set<std::uint64_t>> held_;
+  std::map<Share, std::vector<Time>> delivered_at_;
   std::uint64_t since_low_priority_ = 0;  // deliveries of the first priority
   Window window_;
 

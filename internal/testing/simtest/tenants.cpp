@@ -118,7 +118,7 @@ Task<void> TenantWorld::work(LightNode& at, std::set<std::uint64_t>& acking) {
     std::vector<TenantOracle::Delivered> jobs;
     for (const api::LeasedMessage& message : got.value()) {
       jobs.push_back({parse_number<std::uint64_t>(message.record.payload).value(),
-                      message.record.offset, message.delivery_count});
+                      message.record.offset, message.delivery_count, message.handle.partition});
     }
     oracle_.responded(began, sim_.now(), jobs);
     for (std::size_t i = 0; i < jobs.size(); ++i) {
@@ -126,7 +126,7 @@ Task<void> TenantWorld::work(LightNode& at, std::set<std::uint64_t>& acking) {
       const bool fails = jobs[i].number % 20 == 0 && jobs[i].deliveries < 3;
       reach_.hit("tenants: failing job", fails);
       co_await sleep_for(at.env, slow ? 300ms : 5ms * option("workers"));
-      oracle_.ending(jobs[i].number);
+      oracle_.ending(jobs[i]);
       if (!fails) acking.insert(jobs[i].number);
       const Result<void> settled =
           co_await broker.settle(kTenantTopic, incarnation, got.value()[i].handle,
