@@ -98,6 +98,11 @@ Nanos World::clock_error(std::size_t node) const {
 void World::step_clock(std::size_t node, Nanos by) {
   machines_[node]->clock().step_wall(by);
   stepped_at_[node] = sim_.now();
+  // A lone node knows no other time than that of its first start.
+  sim::Machine& machine = *machines_[node];
+  if (machines_.size() == 1 && machine.boots() == 1 && machine.up() &&
+      !machine.component<App>().started())
+    clocks_begin_ += by;
   // What was written just before may go now, if nobody can tell that the clock is wrong.
   if (by > Nanos(0) && by < kTolerated) oracle_.clocks_unsure();
 }

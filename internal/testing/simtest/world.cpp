@@ -342,8 +342,18 @@ bool World::deliver_everything() {
     return false;
   }
   drained_ = false;
-  machines_[0]->component<App>().start_drain();
-  return settle("consuming everything", [&] { return drained_; });
+  sim::Machine& consumer = *machines_[0];
+  consumer.component<App>().start_drain();
+  int boots = consumer.boots();
+  return settle("consuming everything", [&] {
+    // A sync that has failed on a slow disk may end the process only now.
+    if (consumer.boots() != boots && syncs_failed_.contains(0) && consumer.up() &&
+        consumer.component<App>().ready()) {
+      boots = consumer.boots();
+      consumer.component<App>().start_drain();
+    }
+    return drained_;
+  });
 }
 
 RunResult World::run() {
