@@ -248,6 +248,13 @@ Task<void> Runner::Impl::run() {
     const bool is_tick = env.clock.mono() >= next_tick;
     if (is_tick) next_tick = env.clock.mono() + context.timing.tick;
     for (const auto& [id, worker] : workers) worker->poke();
+    std::erase_if(context.disks_to_clean, [this](const std::string& id) {
+      MoveDisk disk = context.place.disk(id);
+      if (!disk.usable) return false;
+      if (std::ranges::find(unseen, id, &MoveDisk::id) == unseen.end())
+        unseen.push_back(std::move(disk));
+      return true;
+    });
     if (!unseen.empty() && env.clock.mono() >= next_staging_scan) {
       co_await scan_staging(std::exchange(unseen, {}));
     }

@@ -17,7 +17,9 @@ class FilePlace final : public Installer {
  public:
   FilePlace(Env& env, metastore::Proposer& metastore) : env_(env), metastore_(metastore) {}
 
-  MoveDisk disk(const std::string& id) const override { return {id, "/data", id == "d1"}; }
+  MoveDisk disk(const std::string& id) const override {
+    return {id, "/data", id == "d1" && is_usable};
+  }
   std::vector<MoveDisk> disks() const override { return {disk("d1")}; }
   std::string partition_directory(const std::string&, const TopicPartition& p) const override {
     return join_path(cat("/data/topics/", p.topic), partition_directory_name(p.partition));
@@ -29,6 +31,7 @@ class FilePlace final : public Installer {
                                RaftIndex move) override;
 
   std::uint64_t uninstalled = 0;
+  bool is_usable = true;
 
  private:
   Env& env_;

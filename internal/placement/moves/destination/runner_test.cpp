@@ -114,6 +114,17 @@ TEST_F(RunnerTest, MoveThatEndedWhileTheNodeWasAway_ItsStagingIsDisposedOf) {
   EXPECT_EQ(world.row().owner_node, kSource);
 }
 
+TEST_F(RunnerTest, MoveEndsWhileItsDiskIsUnusable_StagingIsRemovedWhenTheDiskReturns) {
+  ASSERT_NO_FATAL_FAILURE(end_in_mid_copy());
+  world.source.faults.unreachable = false;
+  ASSERT_TRUE(world.boot());
+  place().is_usable = false;
+  ASSERT_TRUE(world.until([&] { return stats().ended_without_flip == 1; }, 60s));
+  ASSERT_TRUE(exists(kStaged));
+  place().is_usable = true;
+  EXPECT_TRUE(world.until([&] { return !exists(kStaged); }, 60s));
+}
+
 TEST_F(RunnerTest, StagingOfAnUnknownMove_IsRemovedOnlyIfItHoldsNoRecord) {
   auto& disk = world.machine.disk();
   ASSERT_TRUE(make_directories(disk, "/data/.moves/clicks-0"));

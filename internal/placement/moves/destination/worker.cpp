@@ -184,8 +184,8 @@ Task<void> Worker::act(Step step) {
 Task<void> Worker::check_installed() {
   const MoveDisk disk = context_.place.disk(key_.disk);
   if (!disk.usable && machine_.ended()) {
-    // The disk stays unusable for as long as this process runs. The next start that finds it
-    // disposes of the copy. Later moves of the partition must not wait for that.
+    // The disk may never return, so later moves of the partition must not wait for its copy.
+    context_.disks_to_clean.insert(key_.disk);
     machine_.on_disposed(now());
     co_return;
   }

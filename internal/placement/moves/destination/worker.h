@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "internal/placement/moves/destination/copy_rules.h"
@@ -45,6 +46,8 @@ struct WorkerContext {
   // By source node: this node's share of that source's sending rate (metastore/move_budget.h).
   // Entries are never removed, because workers hold references to them.
   std::map<std::string, transfer::Throttle> from{};
+  // The disks on which an ended move has left its staging directory, because they were unusable.
+  std::set<std::string> disks_to_clean{};
 
   transfer::Throttle& from_source(const std::string& node) {
     return from.try_emplace(node, env, 0).first->second;
