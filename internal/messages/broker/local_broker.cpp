@@ -471,15 +471,13 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
   // Nothing may suspend until the batch is queued: a deletion waits only for queued batches.
   metastore_.view()->deletions.drop_covered(batch);
-  std::vector<std::pair<std::size_t, UnixMillis>> delayed;  // by their indices
+  std::vector<std::pair<std::size_t, MessagePtr>> delayed;  // by their indices
   delivery::IdSummary ids;
   for (std::size_t i = 0; i < batch.records.size(); ++i) {
     const Message& message = *batch.records[i].message;
     ids.add(message.id, message.bytes());
-    const std::string& attributes = message.attributes;
-    if (attributes.empty()) continue;
-    const auto due = due_time(attributes, env_.clock.wall_millis());
-    if (due) delayed.emplace_back(i, *due);
+    if (!message.attributes.empty() && due_time(message.attributes, UnixMillis(0)))
+      delayed.emplace_back(i, batch.records[i].message);
   }
   if (const metastore::TopicRow* topic = metastore_.view()->topics.find(id.topic);
       topic != nullptr && topic->topic.incarnation == batch.incarnation)
@@ -494,8 +492,11 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   NARAD_CO_TRY(CommitOutcome outcome, co_await std::move(committing));
   if (outcome.appended > 0)
     pin->delivery->note_committed({outcome.first, outcome.first.plus(outcome.appended)}, ids);
-  for (const auto& [index, due] : delayed) {
-    if (const auto offset = new_offset(outcome, index)) pin->delivery->note_due_time(*offset, due);
+  // A time from before the commit could be that of a fast clock which has been corrected since.
+  for (const auto& [index, message] : delayed) {
+    const auto due = due_time(message->attributes, env_.clock.wall_millis());
+    const auto offset = new_offset(outcome, index);
+    if (due && offset) pin->delivery->note_due_time(*offset, *due);
   }
   co_return outcome;
 }

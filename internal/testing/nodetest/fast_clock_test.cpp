@@ -80,6 +80,20 @@ TEST_F(FastClock, CorrectedJustBeforeACrash_WaitsEndOnTime) {
   expect_on_time();
 }
 
+TEST_F(FastClock, CorrectedDuringTheCommitOfADelayedMessage_ItsWaitEndsOnTime) {
+  c.machine(1).disk().faults.sync_latency = 20ms;
+  for (Nanos after = 0ms; after < 100ms; after += 10ms) {
+    step(kYear);
+    accept(parent, 1, delayed_by(10s));
+    c.sim.run_for(after);
+    step(-kYear);
+    c.sim.run_for(15s);
+    const auto jobs = take(parent);
+    ASSERT_THAT(jobs, SizeIs(1)) << format_duration(after);
+    ASSERT_TRUE(settle(parent, jobs.front(), SettleMode::ack));
+  }
+}
+
 TEST_F(FastClock, WrongForLongerThanItsError_WaitsEndOnTime) {
   step(3min);
   start_waits(20min);
