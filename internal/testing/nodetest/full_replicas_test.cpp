@@ -212,7 +212,8 @@ TEST_F(FullReplicas, FollowersRestartToo_OwnerKeepsItsTailAndOneTakesItFromItsRe
   leave_a_tail(kOrderedJobs);
   const std::size_t withdrawals = c.machine(2).log().count(kTailWithdrawn);
   restart(2, false, [&] {
-    for (const int node : {1, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+    // A power cut would drop the unsynced files of the reserve, and so free space.
+    for (const int node : {1, 3}) c.machine(node).kill(sim::Machine::Kill::process_exit);
     for (const int node : {1, 3}) c.machine(node).boot();
   });
   c.sim.run_for(30s);
