@@ -36,20 +36,29 @@ FetchCache::Object::Object(std::string key_prefix, const RemoteSegment& s)
 
 Result<RemoteFrames> FetchCache::find(const Object& object, Offset offset,
                                       const RemoteSegment* next, Use use) {
-  NARAD_TRY(const Entry* listed, ready(object, kIndex, {}, Use::read));
-  const std::shared_ptr<const ObjectIndex> index = listed->index;
+  NARAD_TRY(const IndexPtr index, find_index(object));
   const std::size_t number = index->chunk_of(offset);
   const Chunk& chunk = index->chunks[number];
-  NARAD_TRY(const Entry* entry, ready(object, number, chunk, use));
+  NARAD_TRY(const Entry* entry, ready(object, number, index, use));
   RemoteFrames frames{object.segment.log, chunk.base, chunk.end, entry->bytes};
-  read_ahead(object, *index, number, next);
+  read_ahead(object, index, number, next);
   return frames;
 }
 
+Result<FetchCache::IndexPtr> FetchCache::find_index(const Object& object) {
+  const auto own = entries_.find({object.id, kIndex});
+  const auto first = entries_.lower_bound({object.id, 0});
+  if ((own == entries_.end() || own->second.attempt) && first != own && first != entries_.end() &&
+      first->first.first == object.id)
+    return first->second.index;
+  NARAD_TRY(const Entry* listed, ready(object, kIndex, nullptr, Use::read));
+  return listed->index;
+}
+
 Result<const FetchCache::Entry*> FetchCache::ready(const Object& object, std::size_t number,
-                                                   const Chunk& chunk, Use use) {
+                                                   const IndexPtr& index, Use use) {
   if (tasks_.stopping()) return Error(Errc::unavailable, "the node is shutting down");
-  Entry* entry = want(object, number, chunk, true);
+  Entry* entry = want(object, number, index, true);
   if (entry == nullptr)
     return store_error(Errc::busy, "other reads are using all of tiering.cache_bytes");
   if (entry->attempt) return entry->attempt->pending(env_.clock.mono());
@@ -59,7 +68,7 @@ Result<const FetchCache::Entry*> FetchCache::ready(const Object& object, std::si
   return entry;
 }
 
-FetchCache::Entry* FetchCache::want(const Object& object, std::size_t number, const Chunk& chunk,
+FetchCache::Entry* FetchCache::want(const Object& object, std::size_t number, const IndexPtr& index,
                                     bool awaited) {
   const Key key{object.id, number};
   const Nanos now = env_.clock.mono();
@@ -69,6 +78,7 @@ FetchCache::Entry* FetchCache::want(const Object& object, std::size_t number, co
     if (!entry.attempt || !entry.attempt->may_repeat(now)) return &entry;
     erase(key);
   }
+  const Chunk chunk = number == kIndex ? Chunk() : index->chunks[number];
   // A decoded index takes twice the space of its bytes.
   const std::uint64_t cost =
       kEntryCost + (number == kIndex ? 2 * object.segment.index_bytes : chunk.bytes);
@@ -77,6 +87,7 @@ FetchCache::Entry* FetchCache::want(const Object& object, std::size_t number, co
   if (loads_ >= kLoadsMax || !make_room(cost)) return nullptr;
   Entry& entry = entries_[key];
   entry.attempt = Attempt{now};
+  entry.index = index;
   entry.cost = cost;
   entry.awaited = awaited;
   entry.rank = by_use_.insert(by_use_.end(), key);
@@ -98,7 +109,7 @@ bool FetchCache::make_room(std::uint64_t bytes) {
   return bytes_ + bytes <= bytes_max_ || entries_.empty();
 }
 
-void FetchCache::read_ahead(const Object& object, const ObjectIndex& index, std::size_t number,
+void FetchCache::read_ahead(const Object& object, const IndexPtr& index, std::size_t number,
                             const RemoteSegment* next) {
   if (std::exchange(entries_.at({object.id, number}).read_ahead_done, true)) return;
   if (number > 0) {
@@ -111,16 +122,16 @@ void FetchCache::read_ahead(const Object& object, const ObjectIndex& index, std:
     }
   }
   std::size_t left = kChunksAhead;
-  for (std::size_t n = number + 1; n < index.chunks.size() && left > 0; ++n, --left) {
-    if (want(object, n, index.chunks[n], false) == nullptr) return;
+  for (std::size_t n = number + 1; n < index->chunks.size() && left > 0; ++n, --left) {
+    if (want(object, n, index, false) == nullptr) return;
   }
   if (left == 0 || next == nullptr) return;
   const Object following(object.prefix, *next);
-  const Entry* listed = want(following, kIndex, {}, false);
+  const Entry* listed = want(following, kIndex, nullptr, false);
   if (listed == nullptr || listed->attempt) return;
-  const std::shared_ptr<const ObjectIndex> its = listed->index;
+  const IndexPtr its = listed->index;
   for (std::size_t n = 0; n < std::min(left, its->chunks.size()); ++n)
-    (void)want(following, n, its->chunks[n], false);
+    (void)want(following, n, its, false);
 }
 
 Task<void> FetchCache::load(Object object, std::size_t number, Chunk chunk) {

@@ -55,10 +55,11 @@ class FetchCache {
 
  private:
   using Key = std::pair<std::uint64_t, std::size_t>;  // object id; chunk number, or kIndex
+  using IndexPtr = std::shared_ptr<const ObjectIndex>;
   static constexpr std::size_t kIndex = SIZE_MAX;
   struct Entry {
     std::optional<Attempt> attempt;  // unset once the content is here
-    std::shared_ptr<const ObjectIndex> index;
+    IndexPtr index;  // a chunk has it too, so that it is of use after the index has been evicted
     std::shared_ptr<const std::string> bytes;
     std::uint64_t cost = 0;
     Nanos used{0};
@@ -69,11 +70,14 @@ class FetchCache {
     bool loading() const { return attempt && !attempt->failure; }
   };
 
+  Result<IndexPtr> find_index(const Object& object);
   // Returns the entry, and begins to load it if necessary. Returns null if there is no room.
-  Entry* want(const Object& object, std::size_t number, const Chunk& chunk, bool awaited);
-  Result<const Entry*> ready(const Object& object, std::size_t number, const Chunk& chunk, Use use);
+  // `index` is null for kIndex.
+  Entry* want(const Object& object, std::size_t number, const IndexPtr& index, bool awaited);
+  Result<const Entry*> ready(const Object& object, std::size_t number, const IndexPtr& index,
+                             Use use);
   bool make_room(std::uint64_t bytes);
-  void read_ahead(const Object& object, const ObjectIndex& index, std::size_t number,
+  void read_ahead(const Object& object, const IndexPtr& index, std::size_t number,
                   const RemoteSegment* next);
   Task<void> load(Object object, std::size_t number, Chunk chunk);
   Task<Result<void>> load_index(Object object, Entry& entry);
