@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "internal/storage/delivery/history_file.h"
+#include "internal/storage/delivery/journal/due_times.h"
 #include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "pkg/seglog/retention.h"
@@ -180,7 +181,7 @@ Result<void> ConsumerCopyWriter::store_history(const ConsumerCopy& copy, UnixMil
     return ok();
   }
   return delivery::store_history(fs_, directory_, identity, copy.history,
-                                 std::min(copy.taken_at, now));
+                                 delivery::start_of_wait(copy.taken_at, now));
 }
 
 Result<void> ConsumerCopyWriter::store_cursors(const std::vector<fanout::FanoutCursor>& cursors) {

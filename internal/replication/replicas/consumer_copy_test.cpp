@@ -12,11 +12,11 @@ namespace {
 class CopiedConsumers : public testing::Test {
  protected:
   void SetUp() override { ASSERT_TRUE(make_directories(fs, directory)); }
-  Result<void> store(UnixMillis now = UnixMillis(1000)) {
+  Result<void> store(UnixMillis now = UnixMillis(61'000)) {
     return store_consumer_copy(fs, directory, topic, encode_consumer_copy(copy, topic), now);
   }
   // Returns what an owner finds after a power cut.
-  ConsumerCopy stored(UnixMillis now = UnixMillis(1000)) {
+  ConsumerCopy stored(UnixMillis now = UnixMillis(61'000)) {
     fs.power_cycle();
     const Offset hwm(1000);
     return {delivery::ConsumerFiles::open(fs, directory, topic.value(), hwm).value().positions,
@@ -29,7 +29,7 @@ class CopiedConsumers : public testing::Test {
   const Incarnation topic{7};
   ConsumerCopy copy{{Offset(5), {{Offset(8), Offset(12)}}},
                     {{{Offset(6), 2, 500}, {Offset(13), 1, 0}}, {{Offset(8), Offset(12)}}},
-                    UnixMillis(1000),
+                    UnixMillis(61'000),
                     {{1, 0xab, Offset(20), "audit"}, {1, 0xcd, Offset(3), "late"}}};
 };
 
@@ -51,7 +51,9 @@ TEST_F(CopiedConsumers, SameStateAgain_WritesNothing) {
 
 class WrittenCopies : public CopiedConsumers {
  protected:
-  Result<void> write() { return writer.store(encode_consumer_copy(copy, topic), UnixMillis(1000)); }
+  Result<void> write() {
+    return writer.store(encode_consumer_copy(copy, topic), UnixMillis(61'000));
+  }
   void ack_below(std::uint64_t end) {
     copy.positions = {Offset(end), {{Offset(end + 2), Offset(end + 3)}}};
   }
@@ -107,8 +109,8 @@ TEST_F(WrittenCopies, SnapshotIsLost_ALaterCopyRestoresIt) {
 }
 
 TEST_F(CopiedConsumers, OldCopy_DelaysCountFromWhenItWasTaken) {
-  ASSERT_TRUE(store(UnixMillis(1300)));
-  EXPECT_EQ(stored(UnixMillis(1400)).history.counts[0].wait_ms, 100u);
+  ASSERT_TRUE(store(UnixMillis(61'300)));
+  EXPECT_EQ(stored(UnixMillis(61'400)).history.counts[0].wait_ms, 100u);
 }
 
 TEST_F(CopiedConsumers, DamagedForeignOrWithAPathAsChild_IsRefused) {

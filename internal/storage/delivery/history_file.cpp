@@ -3,22 +3,22 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/storage/delivery/journal/due_times.h"
 #include "pkg/base/text.h"
 
 namespace narad::delivery {
 namespace {
 
-// Subtracts the time since the file was written. A clock that went back never lengthens a wait.
-void shorten_waits(LoadedHistory& loaded, UnixMillis now) {
-  const std::uint64_t passed_ms =
-      static_cast<std::uint64_t>(std::max(now, loaded.written_at).value()) -
-      static_cast<std::uint64_t>(loaded.written_at.value());
+// Makes the waits count from `now`, and no longer from when the file was written.
+void count_waits_from(LoadedHistory& loaded, UnixMillis now) {
+  const std::uint64_t passed_ms = millis_between(loaded.written_at, now);
   for (DeliveryCount& count : loaded.history.counts) {
     if (count.wait_ms <= passed_ms &&
         (count.rescheduled || (count.deliveries > 0 && count.wait_ms > 0)))
       loaded.ended_ms_ago.emplace_back(count.offset, passed_ms - count.wait_ms);
-    count.wait_ms -= std::min(count.wait_ms, passed_ms);
+    count.wait_ms = wait_ms_at(count.wait_ms, loaded.written_at, now);
   }
+  if (start_of_wait(loaded.written_at, now) > now) loaded.written_at = now;
 }
 
 }  // namespace
@@ -51,7 +51,7 @@ Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
   }
   out.history = std::move(decoded.history);
   out.written_at = decoded.written_at;
-  shorten_waits(out, now);
+  count_waits_from(out, now);
   return out;
 }
 

@@ -40,6 +40,19 @@ class WrongClock : public QueueTest {
     restart(2, false, [&] { step(2, kYear); });
     EXPECT_LT(c.running(2).node.clock().wall(), c.machine(1).clock().wall() + 3s);
   }
+  // The partition's only message is due in five minutes.
+  void expect_wait_to_survive_moves_between_clocks() {
+    const Nanos due = c.sim.now() + 5min;
+    for (int move = 0; move < 12; ++move) {
+      ASSERT_TRUE(move_to(c, parent, move % 2 == 0 ? 3 : 2));
+      const std::chrono::milliseconds wait(peek(parent).messages.at(0).second.wait_ms);
+      ASSERT_LT(std::chrono::abs(c.sim.now() + wait - due), 2s) << "after move " << move;
+    }
+    c.sim.run_for(due - 2s - c.sim.now());
+    EXPECT_THAT(take(parent), IsEmpty());
+    c.sim.run_for(5s);
+    EXPECT_THAT(take(parent), SizeIs(1));
+  }
   void backdate_files(int node) {
     const UnixMillis then(c.machine(node).clock().wall_millis().value() - 7'200'000);
     for (const std::string& path : files(node))
@@ -79,6 +92,26 @@ TEST_F(WrongClock, ErrorWithinTheTolerance_DoesNotShortenAShortRetention) {
   }
   c.sim.run_for(1min);
   EXPECT_FALSE(has_first_record(1));
+}
+
+TEST_F(WrongClock, ClocksDifferWithinTheTolerance_MovesDoNotAddUpTheDifference) {
+  begin(3);
+  step(2, 1500ms);
+  const MessagePtr sent = accept(parent, 1);
+  c.sim.run_for(5s);
+  ASSERT_TRUE(c.on(1, queues().change(row_of(parent), {sent->id}, 5min)));
+  expect_wait_to_survive_moves_between_clocks();
+}
+
+TEST_F(WrongClock, ClocksDifferWithinTheTolerance_HandOversDoNotAddUpTheDifference) {
+  begin(3);
+  replicate();
+  step(2, 1500ms);
+  produce(1);
+  Settlement later(SettleMode::nack);
+  later.delay = 5min;
+  ASSERT_TRUE(settle(parent, take(parent).at(0), later));
+  expect_wait_to_survive_moves_between_clocks();
 }
 
 TEST_F(WrongClock, OwnerExpiresYoungRecords_FollowersKeepThem) {

@@ -2,15 +2,33 @@
 
 #include <algorithm>
 
+#include "internal/core/model/attributes.h"
+
 namespace narad::delivery {
 
 bool is_outdated(const StoredDue& due, const DeliveryCount& known) {
   return known.deliveries + known.uncounted > due.count.deliveries + due.count.uncounted;
 }
 
+std::uint64_t millis_between(UnixMillis from, UnixMillis to) {
+  return static_cast<std::uint64_t>(std::max(from, to).value()) -
+         static_cast<std::uint64_t>(from.value());
+}
+
+UnixMillis start_of_wait(UnixMillis since, UnixMillis now) {
+  constexpr std::int64_t kClockSpreadMs = 4'000;  // twice the tolerance of a node's clock
+  return since <= now.plus(kClockSpreadMs) ? since : now;
+}
+
+std::uint64_t wait_ms_at(std::uint64_t wait_ms, UnixMillis since, UnixMillis now) {
+  const UnixMillis start = start_of_wait(since, now);
+  if (start <= now || wait_ms == 0) return wait_ms - std::min(wait_ms, millis_between(start, now));
+  // A file with a longer wait would count as damaged.
+  return std::min<std::uint64_t>(wait_ms + millis_between(now, start), kMessageDelayMax.count());
+}
+
 std::uint64_t wait_ms_at(const StoredDue& due, UnixMillis now) {
-  const auto passed = static_cast<std::uint64_t>(std::max(now, due.since).minus(due.since));
-  return due.count.wait_ms - std::min(due.count.wait_ms, passed);
+  return wait_ms_at(due.count.wait_ms, due.since, now);
 }
 
 void add_due_times(DeliveryHistory& history, UnixMillis& written_at,
@@ -28,7 +46,8 @@ void add_due_times(DeliveryHistory& history, UnixMillis& written_at,
     merged.back().wait_ms = wait_ms_at(due, std::max(now, written_at));
     // The clock is slow. Its correction will subtract all the time since `written_at`.
     if (now < written_at && written_at < due.since)
-      merged.back().wait_ms += static_cast<std::uint64_t>(due.since.minus(written_at));
+      merged.back().wait_ms =
+          due.count.wait_ms + static_cast<std::uint64_t>(due.since.minus(written_at));
   }
   merged.insert(merged.end(), next, history.counts.end());
   history.counts = std::move(merged);

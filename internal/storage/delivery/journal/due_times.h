@@ -7,7 +7,14 @@ namespace narad::delivery {
 
 // Whether a consumer has had the record since it was rescheduled.
 bool is_outdated(const StoredDue& due, const DeliveryCount& known);
-// Returns the rest of the wait. A clock that went back never lengthens it.
+// Returns 0 if `to` is the earlier one. Any date from a file is safe.
+std::uint64_t millis_between(UnixMillis from, UnixMillis to);
+// Returns the date from which a wait counts that was dated `since`, perhaps by another node. A date
+// in the future counts only if two tolerated clocks can differ by that much. Ignoring it too would
+// shorten the wait whenever its partition returns to the faster clock.
+UnixMillis start_of_wait(UnixMillis since, UnixMillis now);
+// Returns the rest of a wait that was `wait_ms` long at `since`.
+std::uint64_t wait_ms_at(std::uint64_t wait_ms, UnixMillis since, UnixMillis now);
 std::uint64_t wait_ms_at(const StoredDue& due, UnixMillis now);
 // Adds `dues` to a history whose waits count from the later one of `written_at` and `now`.
 void add_due_times(DeliveryHistory& history, UnixMillis& written_at,
