@@ -191,11 +191,16 @@ Task<Result<void>> Context::hand_over(TopicPartition id, Row row, PartitionRepli
   // The new view closes the partition, which may cancel the caller, so this is said beforehand.
   ++stats.hand_overs;
   handing_over(id, row->incarnation);
+  log_hand_over(id, successor, why);
+  co_return co_await propose(std::move(change));
+}
+
+void Context::log_hand_over(const TopicPartition& id, const PartitionReplica& successor,
+                            std::string_view why) {
   // Operator: That replica has more of the log, which is normal after a failover. If `why` names a
   // disk error, check the disk.
   NARAD_LOG_WARN(env.log, "handing a partition over to another replica",
                  {"partition", to_string(id)}, {"to", successor.node}, {"why", why});
-  co_return co_await propose(std::move(change));
 }
 
 Task<Result<PartitionReplica>> Context::choose_successor(TopicPartition id, Row row) {

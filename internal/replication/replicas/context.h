@@ -135,6 +135,8 @@ class Context {
   // min_in_sync allows it.
   Task<Result<void>> hand_over(TopicPartition id, Row row, PartitionReplica successor, bool leave,
                                std::string why);
+  void log_hand_over(const TopicPartition& id, const PartitionReplica& successor,
+                     std::string_view why);
   // Returns the healthy member that is furthest ahead. Fails if there is none.
   Task<Result<PartitionReplica>> choose_successor(TopicPartition id, Row row);
   // Hands the partition over to that member. Calls `proposing` before the change can take effect.

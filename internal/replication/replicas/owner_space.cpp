@@ -29,6 +29,7 @@ Task<void> Owner::resign_while_full(std::string why) {
   Result<PartitionReplica> successor = Error(Errc::not_owner, "the ownership has ended");
   if (const Row row = current()) successor = co_await context_.choose_successor(id_, row);
   if (successor) {
+    context_.log_hand_over(id_, successor.value(), why);
     begin_hand_over({successor.value()}, true);
     co_await hand_over_ended();
     if (const Row row = current()) (void)co_await context_.resign(id_, row, std::move(why));

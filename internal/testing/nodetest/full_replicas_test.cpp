@@ -257,6 +257,7 @@ TEST_F(FullReplicas, OnlyTheOwnerIsFull_ItsYoungestLeasesGoOnAtItsSuccessor) {
   ASSERT_NE(owner_of(c, parent), 2);
   EXPECT_THAT(take(parent), ::testing::IsEmpty());
   EXPECT_TRUE(settle(parent, jobs[1], SettleMode::ack));
+  EXPECT_EQ(c.machine(2).log().count("handing a partition over to another replica"), 1U);
 }
 
 TEST_F(FullReplicas, EveryDiskIsFull_CommitsThatFailStopNoConsumer) {
