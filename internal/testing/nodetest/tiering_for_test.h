@@ -20,7 +20,7 @@ class Tiering : public FourNodes {
     config.tiering.endpoint = settings.endpoint;
     config.tiering.access_key_id = settings.access_key_id;
     config.tiering.secret_access_key = settings.secret_access_key;
-    config.tiering.cache_bytes = kCacheBytes;
+    config.tiering.cache_bytes = cache_bytes;
     config.tiering.roll_after = 10min;
     config.timing.tiering_recheck = 1min;
     config.timing.tiering_pulse = pulse;
@@ -116,7 +116,7 @@ class Tiering : public FourNodes {
     sim.run_for(5s);
   }
 
-  static constexpr std::uint64_t kCacheBytes = 12'000;
+  std::uint64_t cache_bytes = 12'000;
   Nanos pulse = 500ms;  // 0: the default
   int without_store = 0;
   int on_old_store = 0;

@@ -25,8 +25,16 @@ TEST_F(Tiering, ExistingRecords_AreUploadedAndThenConsumedAndReplayedFromTheStor
   EXPECT_THAT(payload_at(Offset(3)), ::testing::StartsWith("m3x"));
   EXPECT_EQ(consume_all(*this, 1, topic), sent);
   EXPECT_GT(running(2).node.metrics().counter("narad_tiering_fetched_bytes_total").value(),
-            kCacheBytes);
-  EXPECT_LE(running(2).node.metrics().gauge("narad_tiering_cache_bytes").value(), kCacheBytes);
+            cache_bytes);
+  EXPECT_LE(running(2).node.metrics().gauge("narad_tiering_cache_bytes").value(), cache_bytes);
+}
+
+TEST_F(Tiering, ChunkEvictsItsOwnIndex_IsStillRead) {
+  cache_bytes = 1000;  // less than a chunk
+  create_tiered({"n2"});
+  restart(2);
+  sim.run_for(5s);
+  EXPECT_THAT(payload_at(Offset(3)), ::testing::StartsWith("m3x"));
 }
 
 TEST_F(Tiering, Segments_StayForTheLocalRetention) {
