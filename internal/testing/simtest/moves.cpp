@@ -164,7 +164,9 @@ void World::note_promotions(const metastore::State& before, const metastore::Sta
     if (move == nullptr || move->ended_at <= before.applied) return;
     const LogName log{{move->topic, move->partition}, move->incarnation};
     Offset hwm(0);
-    if (move->outcome == metastore::MoveOutcome::promoted) {
+    const bool is_stale_flip =
+        move->outcome == metastore::MoveOutcome::moved && revived_freezes_.contains(move->move_id);
+    if (move->outcome == metastore::MoveOutcome::promoted || is_stale_flip) {
       const auto receipt = json::parse_body(move->receipt);
       hwm = Offset(receipt.value().root().find("end").value().as_uint64().value());
     } else if (move->outcome != metastore::MoveOutcome::reset) {

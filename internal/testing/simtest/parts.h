@@ -440,6 +440,8 @@ class World {
   };
   std::vector<FormerOwner> former_owners_;
   std::map<std::string, Nanos> died_at_;  // members that count as dead, since when
+  // Moves whose freeze the old cluster had ended, and a quorum recovery has brought back.
+  std::set<RaftIndex> revived_freezes_;
   struct Written {
     Nanos at{0};
     Nanos clock_error{0};  // at the time of the write
@@ -554,6 +556,9 @@ class App {
     clients_.spawn("command", store_result(std::move(command), std::move(out)));
   }
   sim::Machine& machine() const { return world_.machine(index_); }
+  raftnode::Status raft_status() {
+    return dynamic_cast<metastore::Metastore&>(node_.metastore()).raft_status();
+  }
   UnixMillis wall_millis() const { return env_.clock.wall_millis(); }
   std::vector<metastore::TopicRowPtr> topics();
 

@@ -363,10 +363,12 @@ void World::recover_quorum() {
 }
 
 // A new epoch continues from the survivor's replica, which may lack the last changes of owner.
-// Where it differs, the records of the log's last owner may be left in a quarantined copy.
+// Where it differs, the records of the log's last owner may be left in a quarantined copy. So may
+// those that a source has committed after a freeze whose end the survivor has missed.
 void World::note_new_epoch(const metastore::State& before, const metastore::State& now) {
   each_log(&now, [&](const LogName& log, const Topic&, const Assignment& a) {
     const Assignment* old = before.assignment(log.partition.topic, log.partition.partition);
+    if (a.freeze_armed && old->freeze_epoch > a.freeze_epoch) revived_freezes_.insert(a.move_id);
     if (old->owner_node == a.owner_node && old->owned_by_move == a.owned_by_move) return;
     oracle_.promoted(log, Offset(0));
     note_data_lost();

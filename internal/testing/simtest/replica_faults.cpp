@@ -61,11 +61,6 @@ class UnreliableProposer final : public PassingProposer {
   const std::function<bool()> loses_replies_;
 };
 
-raftnode::Status raft_status_of(sim::Machine& machine) {
-  return dynamic_cast<metastore::Metastore&>(machine.component<App>().node().metastore())
-      .raft_status();
-}
-
 bool is_running(sim::Machine& machine) {
   return machine.up() && !machine.paused() && machine.component<App>().ready();
 }
@@ -240,8 +235,7 @@ void World::note_disk_lost(int node, const char* how) {
 void World::watch_healing() {
   look();
   const auto is_voter = [](App& app) {
-    return !app.machine().paused() &&
-           raft_status_of(app.machine()).standing == raft::Standing::voter;
+    return !app.machine().paused() && app.raft_status().standing == raft::Standing::voter;
   };
   // The ordered promises cover one damaged journal, so it counts as a lost disk until its repair.
   std::erase_if(rotted_leases_, [this](const RottedLeases& rotted) {
@@ -351,7 +345,7 @@ void World::rejoin_when_safe(int node, int looks) {
       if (other->id() == node || off_.contains(other->id())) continue;
       agreed = agreed && is_running(*other);
       if (!agreed) break;
-      const raftnode::Status status = raft_status_of(*other);
+      const raftnode::Status status = other->component<App>().raft_status();
       if (!first) first = status;
       agreed = status.term == first->term && status.commit == first->last &&
                !status.leader_node.empty() && !off_.contains(node_of(status.leader_node));
@@ -370,7 +364,7 @@ void World::reset_metastore_if_stopped(int node) {
     sim::Machine& restored = machine(node);
     if (restored.up() && !restored.paused() && restored.component<App>().started()) {
       if (restored.component<App>().node().metastore().caught_up()) return;
-      const std::optional<Error> fault = raft_status_of(restored).fault;
+      const std::optional<Error> fault = restored.component<App>().raft_status().fault;
       if (fault && fault->text().find("move metastore/ out") != std::string::npos) {
         reach_.hit("replicas: metastore of a restored node reset");
         restored.kill(sim::Machine::Kill::power_cut);

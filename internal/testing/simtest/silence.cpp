@@ -8,6 +8,15 @@ namespace narad::simtest {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+// Such a node answers its own heartbeats, and nothing can replace it without its vote.
+bool is_only_voter(const raftnode::Status& status) {
+  return status.configuration.voters() == std::vector{status.replica};
+}
+
+}  // namespace
+
 void World::pause(int node, Nanos length, bool suspended) {
   const auto at = static_cast<std::size_t>(node);
   sim::Machine& machine = *machines_[at];
@@ -38,10 +47,13 @@ void World::check_leases() {
   const Nanos lease = knobs_.config.timing.dead_after / 2 * sim::kAlways / kSlowestClock;
   for (std::size_t node = 0; node < machines_.size(); ++node) {
     sim::Machine& machine = *machines_[node];
-    const bool cut_off = std::ranges::all_of(machines_, [&](const auto& other) {
+    const auto is_blocked = [&](const auto& other) {
       return other.get() == &machine || net_.blocked(machine.id(), other->id());
-    });
-    if (!machine.up() || !machine.component<App>().started() || !(cut_off || machine.paused())) {
+    };
+    const bool runs = machine.up() && machine.component<App>().started();
+    const bool cut_off = runs && std::ranges::all_of(machines_, is_blocked) &&
+                         !is_only_voter(machine.component<App>().raft_status());
+    if (!runs || !(cut_off || machine.paused())) {
       unreachable_.erase(node);
       continue;
     }
