@@ -114,6 +114,17 @@ TEST_F(WrongClock, ClocksDifferWithinTheTolerance_HandOversDoNotAddUpTheDifferen
   expect_wait_to_survive_moves_between_clocks();
 }
 
+TEST_F(WrongClock, ClocksDifferWithinTheTolerance_ALeaseKeepsItsEnd) {
+  begin(3);
+  replicate();
+  step(2, 1500ms);
+  produce(1);
+  Settlement longer(SettleMode::extend);
+  longer.visibility = 5min;
+  ASSERT_TRUE(settle(parent, take(parent).at(0), longer));
+  expect_wait_to_survive_moves_between_clocks();
+}
+
 TEST_F(WrongClock, OwnerExpiresYoungRecords_FollowersKeepThem) {
   begin(3);
   replicate();

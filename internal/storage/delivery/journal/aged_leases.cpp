@@ -1,8 +1,7 @@
 #include "internal/storage/delivery/journal/aged_leases.h"
 
-#include <algorithm>
-
 #include "internal/storage/delivery/delivery_state.h"
+#include "internal/storage/delivery/journal/due_times.h"
 
 namespace narad::delivery {
 
@@ -56,8 +55,10 @@ std::optional<Nanos> AgedLeases::time_left(const StoredLease& lease) const {
       table_.retry_of(lease.offset).value_or(RetryIndex::Entry()).deliveries +
       table_.uncounted(lease.offset);
   if (ended >= lease.deliveries + lease.uncounted) return std::nullopt;
-  const UnixMillis now = std::max(state_.env.clock.wall_millis(), lease.since);
-  return left_after_outage(milliseconds(lease.length_ms), milliseconds(now.minus(lease.since)));
+  const UnixMillis now = state_.env.clock.wall_millis();
+  // It is negative if a slightly faster clock has dated the lease.
+  const milliseconds outage(now.value() - start_of_wait(lease.since, now).value());
+  return left_after_outage(milliseconds(lease.length_ms), outage);
 }
 
 }  // namespace narad::delivery
