@@ -30,6 +30,12 @@ std::string topic_of_segment(std::string_view path) {
   return std::string(path.substr(0, path.find('/')));
 }
 
+// Returns how far the machine's clock is ahead of the time that its node uses.
+Nanos machine_lead(sim::Machine& machine) {
+  if (!machine.up()) return Nanos(0);
+  return machine.clock().wall() - machine.component<App>().node().clock().wall();
+}
+
 struct RecordFrame {
   std::string header;  // as stored, which identifies the frame on all replicas
   Offset base{0};
@@ -126,7 +132,11 @@ void World::watch_expiry(std::size_t node) {
         if (call == remove) return check_expiry(node, path, after->second);
         // The last write was a marker, or a copy of older bytes.
         auto& writes = written_[{node, path}];
-        if (follows_write && !writes.empty()) writes.erase(std::prev(writes.end()));
+        if (!follows_write || writes.empty()) return;
+        writes.erase(std::prev(writes.end()));
+        // A node whose machine's clock is ahead replaces the dates that lie in its future.
+        if (const Nanos lead = machine_lead(*machines_[node]); lead > 0s && !writes.empty())
+          writes.rbegin()->second.cluster_error = clock_error(node) - lead;
       });
 }
 
@@ -169,7 +179,9 @@ void World::check_expiry(std::size_t node, const std::string& path, Nanos after)
   if (const auto at = writes.rbegin(); at != writes.rend()) {
     reach_.hit("age of an expired segment judged");
     const Nanos age = (sim_.now() - at->second.at) * kRateMax / 1000 + kLeeway;
-    const Nanos put_forward = error - at->second.clock_error;
+    const std::optional<Nanos>& redated = at->second.cluster_error;
+    const Nanos put_forward = redated ? error - machine_lead(*machines_[node]) - *redated
+                                      : error - at->second.clock_error;
     if (age < after && (put_forward < 1s || put_forward > kTolerated)) {
       oracle_.violation(cat(who, " after ", format_duration(sim_.now() - at->second.at),
                             ", and its clock was put forward by ", format_duration(put_forward)));

@@ -445,6 +445,8 @@ class World {
   struct Written {
     Nanos at{0};
     Nanos clock_error{0};  // at the time of the write
+    // Set if the node has dated the file anew, by the cluster's time: that time's error then.
+    std::optional<Nanos> cluster_error = {};
   };
   // For segments that may expire: the last write at each position.
   std::map<std::pair<std::size_t, std::string>, std::map<std::uint64_t, Written>> written_;
