@@ -6,7 +6,7 @@
 #                  in the source root with NARAD_BUILD_DIR in its environment.
 #   foo_for_test.cpp  is part of the library <library>_fixtures. The tests of this directory link it,
 #                  and so do those of each directory that names this one in DEPS or TEST_DEPS.
-#   foo_fuzz.cpp   is the libFuzzer target <path_with_underscores>_foo_fuzz (preset fuzz)
+#   foo_fuzz.cpp   is the libFuzzer target <path_with_underscores>_foo_fuzz (preset fuzz, target `fuzzers`)
 #   foo_bench.cpp  is the program <path_with_underscores>_foo_bench, built by the target `benchmarks`
 #
 #   DEPS, TEST_DEPS     directories of this repository ("pkg/base"). They are exported to
@@ -22,6 +22,7 @@
 include(GoogleTest)
 set_property(GLOBAL PROPERTY NARAD_GRAPH "")
 add_custom_target(benchmarks)
+add_custom_target(fuzzers)
 
 function(narad_directory)
   cmake_parse_arguments(D "OPTIMISED_TESTS" "TEST_TIMEOUT"
@@ -86,6 +87,7 @@ function(narad_directory)
     foreach(source ${fuzz_sources})
       narad_add_program(program ${source})
       target_link_options(${program} PRIVATE -fsanitize=fuzzer)
+      add_dependencies(fuzzers ${program})
       get_filename_component(stem ${source} NAME_WE)
       add_test(NAME fuzz/${program}
         COMMAND ${CMAKE_SOURCE_DIR}/.ci/fuzz-one $<TARGET_FILE:${program}> ${CMAKE_SOURCE_DIR}/testdata/fuzz/${stem})
