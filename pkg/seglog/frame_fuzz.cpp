@@ -7,6 +7,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/seglog/control.h"
+#include "pkg/seglog/full_disk.h"
 #include "pkg/seglog/recovery.h"
 #include "pkg/seglog/scan.h"
 
@@ -104,10 +105,11 @@ void scan_sealed(ByteView bytes) {
   control.log = kLog;
   control.origins.push_back({OriginId(1), Sequence(2), UnixMillis(3)});
   append_control_frame(segment, control);
+  NARAD_ASSERT(are_control_frames(segment));
   const auto head = static_cast<std::ptrdiff_t>(damage_at % (segment.size() + 1));
   (void)decode_control_frame(Bytes(segment.begin(), segment.begin() + head));
   for (std::uint64_t base = 0; base < 3; ++base) {
-    FrameWriter writer(segment, kLog, {});
+    FrameWriter writer(segment, kLog, {.codec = base == 1 ? header.codec : Codec::none});
     writer.begin();
     writer.add({"key", as_chars(payload)});
     FrameHeader h;
@@ -115,6 +117,7 @@ void scan_sealed(ByteView bytes) {
     h.flags = base == 2 ? kFlagSyncHead : 0;
     writer.end(h);
   }
+  NARAD_ASSERT(!are_control_frames(segment));
   const Bytes cut(segment.begin(), segment.end() - damage_at % 100);
   scan(cut, kLog, kNoOffset, Offset(0), kNoOffset);  // headers only
   segment[damage_at % segment.size()] ^= std::byte{0x55};
@@ -130,6 +133,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   using namespace narad::seglog;
   const ByteView bytes(reinterpret_cast<const std::byte*>(data), size);
   (void)decode_header(bytes, kLog);
+  (void)are_control_frames(bytes);
   const ControlCheck control = decode_control_frame(bytes);
   scan(bytes, control.status == HeaderStatus::good ? control.control.log : kLog, kNoOffset,
        Offset(0));

@@ -74,7 +74,8 @@ void try_leases(ByteView file) {
   DecodedLeases out = decode_leases(file, 0);
   check(out.problem.empty() == (out.readability == Readability::intact));
   check_runs(out.state.positions.acked_ahead, out.state.positions.frontier, false);
-  check(decode_leases(encode_leases(7, {1, 1}, out.state), 7).state == out.state);
+  const DecodedLeases again = decode_leases(encode_again(7, out), 7);
+  check(again.state == out.state && again.problem.empty() == out.problem.empty());
   clamp_leases(out.state, Offset(3));
   check(reach_of(out.state) <= Offset(3));
 }
@@ -135,8 +136,12 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
   // Leases, and those whose second entry has this content.
   try_leases(input);
-  Bytes leases = encode_leases(id.identity, {1, id.sequence - 1}, {});
-  leases.insert(leases.end(), entry.begin(), entry.end());
-  try_leases(leases);
+  for (const bool extended : {false, true}) {  // which selects the version
+    Bytes leases =
+        encode_leases(id.identity, {1, id.sequence - 1}, {.positions = {}, .extended = extended});
+    leases.insert(leases.end(), entry.begin(), entry.end());
+    try_leases(leases);
+  }
+  check(as_one_write(entry, id.identity) == entry);
   return 0;
 }

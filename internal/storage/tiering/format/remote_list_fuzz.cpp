@@ -10,6 +10,29 @@
 #include "internal/storage/tiering/format/settled.h"
 #include "pkg/base/assert.h"
 
+namespace narad::tiering {
+namespace {
+
+// The cluster has written every second one of the listed pulses.
+void try_pulses(const std::vector<Pulse>& listed, const Pulse& writer_object) {
+  StoreWriter writer;
+  for (std::size_t i = 0; i < listed.size() && writer.pulses.size() < kStorePulsesKept; i += 2)
+    writer.pulses.push_back({listed[i].serial, listed[i].token, RaftIndex(i + 1)});
+  for (const Pulse& pulse : listed) {
+    NARAD_ASSERT(pulse_name(decode_pulse(encode_pulse(pulse)).value()) == pulse_name(pulse));
+    NARAD_ASSERT(is_closing(closing_pulse(pulse)));
+    NARAD_ASSERT(sighting_of(writer, pulse) != Sighting::foreign ||
+                 shared_after(writer, pulse) == RaftIndex(0));
+    NARAD_ASSERT(shared_after(writer, pulse).value() <= listed.size());
+  }
+  const std::vector<Pulse> newest = newest_pulses(listed, writer_object);
+  NARAD_ASSERT(newest.size() <= kPulsesRead);
+  NARAD_ASSERT(newest.empty() || std::ranges::count(newest, decisive_pulse(writer, newest)) > 0);
+}
+
+}  // namespace
+}  // namespace narad::tiering
+
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace narad;
   using namespace narad::tiering;
@@ -32,7 +55,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     NARAD_ASSERT(end_in_name(word) == segment->end);
     segments.push_back(*segment);
   }
-  NARAD_ASSERT(newest_pulses(pulses, decode_pulse(text).value_or(Pulse())).size() <= kPulsesRead);
+  try_pulses(pulses, decode_pulse(text).value_or(Pulse()));
   const ListFile again = decode_list(encode_list(segments));
   NARAD_ASSERT(again.segments == segments && again.damaged_lines == 0);
   if (segments.empty()) return 0;
