@@ -105,7 +105,10 @@ void OwnerTurns::on_probed(const std::string& node, const Answer& answer, Time n
   Owner& owner = owners_[node];
   owner.attended = answer.attended;
   owner.took = answer.took;
-  if (!answer.oldest) owner.round_trip = answer.took;
+  // One slow probe must not stop the next ones for long. Answers with messages postpone the probes,
+  // so they too must be able to show that a delay has ended.
+  if (!answer.oldest) owner.round_trip = 2 * owner.round_trip + kProbeEvery;
+  owner.round_trip = std::min(owner.round_trip, answer.took);
   owner.offer = answer.offer;
   owner.is_outdated = false;
   owner.offered_at = now;

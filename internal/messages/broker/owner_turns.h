@@ -82,7 +82,7 @@ class OwnerTurns {
     bool behind = false;
     bool attended = false;
     Time took{0};
-    Time round_trip{0};     // of the last answer without messages
+    Time round_trip{0};     // an estimate for answers without messages
     Time messages_took{0};  // the longest of the recent answers that had some
     FairOffer offer;
     std::optional<Time> offered_at;  // or probed, if that is later

@@ -105,5 +105,19 @@ TEST(OwnerProbes, SlowAnswerWithMessages_PostponesNoProbe) {
   EXPECT_FALSE(turns.take_probes({"b"}, true, 2020ms).empty());
 }
 
+TEST(OwnerProbes, OneSlowProbe_HardlyPostponesTheNext) {
+  OwnerTurns turns;
+  turns.on_probed("b", {.oldest = {}, .took = 1s}, 1s);
+  EXPECT_FALSE(turns.take_probes({"b"}, true, 1100ms).empty());
+}
+
+TEST(OwnerProbes, QuickAnswerWithMessages_EndsThePauseAfterSlowProbes) {
+  OwnerTurns turns;
+  for (int i = 0; i < 6; ++i) turns.on_probed("b", {.oldest = {}, .took = 400ms}, 1s);
+  EXPECT_TRUE(turns.take_probes({"b"}, true, 2s).empty());
+  turns.on_answer("b", {.oldest = UnixMillis(1), .took = 4ms}, 2s, UnixMillis(1));
+  EXPECT_FALSE(turns.take_probes({"b"}, true, 2020ms).empty());
+}
+
 }  // namespace
 }  // namespace narad::broker
