@@ -95,6 +95,8 @@ bool LinkTable::on_report(const std::string& from, wire::LinkReport report, Time
     sender->second.excluding_since = now;
   sender->second.report = std::move(report);
   sender->second.reported_at = now;
+  if (said(sender->second, self_, now) == LinkStatus::reversed)
+    sender->second.link.on_other_end_reversed();
   // Whoever has trouble with this node may not be the only one.
   const bool about_self = said(sender->second, self_, now).has_value();
   bool sooner = false;

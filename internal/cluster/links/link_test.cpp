@@ -107,6 +107,17 @@ TEST_F(SteppedLinks, NodeWithoutARoute_IsExcludedOnlyIfItStillCallsAndAMajorityA
   EXPECT_FALSE(table.excludes("b"));
 }
 
+TEST_F(SteppedLinks, BothEndsHaveTakenTheReverseRoute_TheDirectOneNeedsNoTrialPeriod) {
+  working = {reverse};
+  run_for(2s);
+  working = {direct, reverse};
+  run_for(5s);
+  ASSERT_EQ(link().route(), reverse);
+  table.on_report("b", {{{"a", LinkStatus::reversed}}}, now);
+  run_for(1s);
+  EXPECT_EQ(link().route(), direct);
+}
+
 TEST_F(SteppedLinks, ReportsAboutThisNode_CountOnlyWhileTheyAreFresh) {
   table.on_report("b", {{{"a", LinkStatus::relayed}}}, now);
   EXPECT_FALSE(table.should_offer("b", now));
