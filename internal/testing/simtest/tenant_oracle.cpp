@@ -29,10 +29,10 @@ void TenantOracle::note_end(PartitionId partition, Offset hwm, Time now) {
   if (ends.empty() || ends.rbegin()->first < hwm) ends.emplace(hwm, now);
 }
 
-TenantOracle::Time TenantOracle::visible_at(const Job& job, Offset offset) const {
-  const auto ends = ends_.find(job.partition);
+TenantOracle::Time TenantOracle::visible_at(const Delivered& message) const {
+  const auto ends = ends_.find(message.partition);
   if (ends == ends_.end()) return Time::max();
-  const auto first = ends->second.upper_bound(offset);
+  const auto first = ends->second.upper_bound(message.offset);
   return first == ends->second.end() ? Time::max() : first->second + setup_.news_take;
 }
 
@@ -75,7 +75,7 @@ void TenantOracle::responded(Time began, Time now, const std::vector<Delivered>&
     if (one.key == kFlood) ++window_.flood_deliveries;
     check_limits(one, message.partition, now);
     if (message.deliveries > 1) continue;
-    const Time visible = visible_at(one, message.offset);
+    const Time visible = visible_at(message);
     if (one.quiet) check_quiet(one, visible, now);
     if (!setup_.rules.has_limits()) check_priority(one, visible, now);
   }

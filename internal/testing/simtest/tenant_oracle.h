@@ -84,7 +84,7 @@ class TenantOracle {
     Time began{0};
   };
 
-  Time visible_at(const Job& job, Offset offset) const;
+  Time visible_at(const Delivered& message) const;
   void check_limits(const Job& job, PartitionId partition, Time now);
   void check_quiet(const Job& job, Time visible, Time now);
   void check_priority(const Job& job, Time visible, Time now);
