@@ -56,11 +56,9 @@ void Link::on_pause(Time now) {
   if (doubted_since_) doubted_since_ = now;
 }
 
-// A node on a detour offers no connections. If both ends have taken the reverse route, neither gets
-// a new connection, although the probes still work on their old ones.
-void Link::on_other_end_reversed() {
-  if (route_.kind == Route::Kind::reverse) direct_for_ = Time(0);
-}
+// This node offers no connections while it takes a detour. The other end then gets no new ones, but
+// keeps its route, because its probes still work on an old connection.
+void Link::on_other_end_reversed() { direct_for_ = Time(0); }
 
 bool Link::searches(Time now) const {
   return doubted_since_ && (failed_ || now - *doubted_since_ >= patience_);

@@ -107,15 +107,18 @@ TEST_F(SteppedLinks, NodeWithoutARoute_IsExcludedOnlyIfItStillCallsAndAMajorityA
   EXPECT_FALSE(table.excludes("b"));
 }
 
-TEST_F(SteppedLinks, BothEndsHaveTakenTheReverseRoute_TheDirectOneNeedsNoTrialPeriod) {
-  working = {reverse};
-  run_for(2s);
-  working = {direct, reverse};
-  run_for(5s);
-  ASSERT_EQ(link().route(), reverse);
-  table.on_report("b", {{{"a", LinkStatus::reversed}}}, now);
-  run_for(1s);
-  EXPECT_EQ(link().route(), direct);
+TEST_F(SteppedLinks, OtherEndHasTakenTheReverseRoute_DetourEndsAtOnceAndConnectionsAreOffered) {
+  for (const Route& detour : {reverse, relayed}) {
+    working = {detour};
+    run_for(2s);
+    working = {direct, detour};
+    run_for(5s);
+    ASSERT_EQ(link().route(), detour);
+    table.on_report("b", {{{"a", LinkStatus::reversed}}}, now);
+    run_for(1s);
+    EXPECT_EQ(link().route(), direct);
+    EXPECT_TRUE(table.should_offer("b", now));
+  }
 }
 
 TEST_F(SteppedLinks, ReportsAboutThisNode_CountOnlyWhileTheyAreFresh) {
