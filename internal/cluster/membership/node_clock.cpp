@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "internal/core/model/clock_tolerance.h"
+
 namespace narad::cluster {
 
 // The limit is half the tolerance, so that no lasting error lies at it and makes the time jitter.
@@ -9,7 +11,7 @@ Nanos NodeClock::wall() const noexcept {
   const Nanos own = machine_.wall(), steady = boot();
   if (steady >= valid_until_.load()) return own;
   const Nanos agreed = steady + offset_.load();
-  return std::chrono::abs(own - agreed) <= kTolerance / 2 ? own : agreed;
+  return std::chrono::abs(own - agreed) <= kNodeClockTolerance / 2 ? own : agreed;
 }
 
 void NodeClock::heard(Nanos sent, TimeBounds bounds) {
@@ -21,13 +23,14 @@ void NodeClock::heard(Nanos sent, TimeBounds bounds) {
   const Nanos steady = boot(), own = machine_.wall() - steady;
   const Nanos low = milliseconds(bounds.earliest.value()) - steady;
   const Nanos high = milliseconds(bounds.latest.value()) - sent;
-  const bool clocks_agree = milliseconds(bounds.latest.minus(bounds.earliest)) <= kTolerance;
+  const bool clocks_agree =
+      milliseconds(bounds.latest.minus(bounds.earliest)) <= kNodeClockTolerance;
   // The time changes only as far as it must. So if two clocks disagree, the one that stepped loses.
   Nanos agreed = std::clamp<Nanos>(is_confirmed() ? offset_.load() : own, low, high);
   confirmed_ = is_confirmed() || clocks_agree;
   // If they have disagreed from the start, the earlier one releases no waiting message too soon.
-  if (!confirmed_) agreed = low + kTolerance >= floor_ ? low : high;
-  offset_ = std::chrono::abs(own - agreed) <= kTolerance ? own : agreed;
+  if (!confirmed_) agreed = low + kNodeClockTolerance >= floor_ ? low : high;
+  offset_ = std::chrono::abs(own - agreed) <= kNodeClockTolerance ? own : agreed;
   valid_until_ = steady + kValidity;
 }
 

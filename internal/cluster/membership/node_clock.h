@@ -15,8 +15,6 @@ namespace narad::cluster {
 
 class NodeClock final : public Clock {
  public:
-  // A machine's clock that is this close to the cluster's time is used as it is.
-  static constexpr Nanos kTolerance = std::chrono::seconds(2);
   // The cluster's time is used for this long after it was last heard.
   static constexpr Nanos kValidity = std::chrono::minutes(10);
 

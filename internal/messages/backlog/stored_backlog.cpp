@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "internal/storage/delivery/consumer_files.h"
+#include "internal/storage/delivery/journal/due_times.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
@@ -136,9 +137,11 @@ void count_delayed(FileSystem& fs, const std::string& directory, Incarnation top
   if (!file) return;
   const delivery::DecodedHistory decoded = delivery::decode_history(file.value());
   if (decoded.identity != topic.value()) return;
+  const UnixMillis start = delivery::start_of_wait(decoded.written_at, now);
   for (const delivery::DeliveryCount& count : decoded.history.counts) {
-    const UnixMillis due =
-        std::min(decoded.written_at, now).plus(static_cast<std::int64_t>(count.wait_ms));
+    const UnixMillis due = count.wait_ms == 0
+                               ? std::min(start, now)
+                               : start.plus(static_cast<std::int64_t>(count.wait_ms));
     const bool has_waited = count.deliveries == 0 || count.wait_ms > 0 || count.rescheduled;
     if (count.offset == first_due && due <= now && has_waited) stored.delayed_until = due;
     if (due <= now || count.offset < figures.first_unacked) continue;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/core/model/attributes.h"
+#include "internal/core/model/clock_tolerance.h"
 
 namespace narad::delivery {
 
@@ -16,8 +17,7 @@ std::uint64_t millis_between(UnixMillis from, UnixMillis to) {
 }
 
 UnixMillis start_of_wait(UnixMillis since, UnixMillis now) {
-  constexpr std::int64_t kClockSpreadMs = 4'000;  // twice the tolerance of a node's clock
-  return since <= now.plus(kClockSpreadMs) ? since : now;
+  return since <= now.plus(2 * kNodeClockTolerance.count()) ? since : now;
 }
 
 std::uint64_t wait_ms_at(std::uint64_t wait_ms, UnixMillis since, UnixMillis now) {

@@ -9,9 +9,10 @@ namespace narad::delivery {
 bool is_outdated(const StoredDue& due, const DeliveryCount& known);
 // Returns 0 if `to` is the earlier one. Any date from a file is safe.
 std::uint64_t millis_between(UnixMillis from, UnixMillis to);
-// Returns the date from which a wait counts that was dated `since`, perhaps by another node. A date
-// in the future counts only if two tolerated clocks can differ by that much. Ignoring it too would
-// shorten the wait whenever its partition returns to the faster clock.
+// Returns when a wait began, given the date `since` that this or another node has stored. The other
+// node's clock may be ahead by twice the tolerance, so such a date is kept. Otherwise the wait
+// would shrink each time its partition returns to the faster clock. A later date is replaced by
+// `now`.
 UnixMillis start_of_wait(UnixMillis since, UnixMillis now);
 // Returns the rest of a wait that was `wait_ms` long at `since`.
 std::uint64_t wait_ms_at(std::uint64_t wait_ms, UnixMillis since, UnixMillis now);
