@@ -1,9 +1,5 @@
 add_executable(narad-sim main.cpp)
-target_link_libraries(narad-sim PRIVATE cmd_flags internal_testing_simtest)
-if(NARAD_STATIC)
-  find_library(LIB_tcmalloc_minimal tcmalloc_minimal REQUIRED)
-  target_link_libraries(narad-sim PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,${LIB_tcmalloc_minimal}>)
-endif()
+target_link_libraries(narad-sim PRIVATE cmd_flags internal_testing_simtest ${NARAD_MALLOC})
 set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "cmd/narad-sim: cmd/flags;internal/testing/simtest |\n")
 # ./dev test runs the first seeds of each scenario. ./dev ci-extra runs all that .ci/seeds lists, and
 # fails if a required mark was never reached. ./dev long many-seeds adds those in .ci/long-seeds.

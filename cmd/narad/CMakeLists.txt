@@ -16,9 +16,4 @@ add_library(narad_commit STATIC ${CMAKE_CURRENT_BINARY_DIR}/commit.cpp)
 target_link_libraries(cmd_narad PRIVATE narad_commit)
 
 add_executable(narad main.cpp)
-target_link_libraries(narad PRIVATE cmd_narad)
-if(NARAD_STATIC)
-  # Use tcmalloc: glibc's allocator would take a quarter of a request's instructions.
-  find_library(LIB_tcmalloc_minimal tcmalloc_minimal REQUIRED)
-  target_link_libraries(narad PRIVATE $<LINK_LIBRARY:WHOLE_ARCHIVE,${LIB_tcmalloc_minimal}>)
-endif()
+target_link_libraries(narad PRIVATE cmd_narad ${NARAD_MALLOC})

@@ -56,6 +56,11 @@ function(narad_directory)
   if(has_asio)
     set_property(GLOBAL APPEND PROPERTY NARAD_WITH_ASIO ${dir})
   endif()
+  narad_archives(archives ${D_DEPS})
+  if(sources)
+    list(APPEND archives ${name})
+  endif()
+  set_property(GLOBAL PROPERTY NARAD_ARCHIVES_${dir} ${archives})
   narad_pch_layer(layer ${D_DEPS})
   narad_pch_layer(test_layer ${D_DEPS} ${D_TEST_DEPS})
 
@@ -96,7 +101,7 @@ function(narad_directory)
   endif()
 endfunction()
 
-# The following five functions are parts of narad_directory(), and read its variables.
+# The following seven functions are parts of narad_directory(), and read its variables.
 
 # Sets OUT_SOURCES to the C++ sources of the directory and its groups, and OUT_GROUPS to those groups.
 function(narad_find_sources out_sources out_groups)
@@ -141,6 +146,25 @@ function(narad_link_names out directories libraries)
   set(${out} ${directories} ${libraries} PARENT_SCOPE)
 endfunction()
 
+# Sets OUT to the static libraries of the given directories and of all that they depend on.
+function(narad_archives out)
+  set(found)
+  foreach(dep ${ARGN})
+    get_property(of_dep GLOBAL PROPERTY NARAD_ARCHIVES_${dep})
+    list(APPEND found ${of_dep})
+  endforeach()
+  list(REMOVE_DUPLICATES found)
+  set(${out} ${found} PARENT_SCOPE)
+endfunction()
+
+# Makes TARGET link the libraries before its own sources. The linker keeps the first copy of an inline
+# function, and the libraries would otherwise call the unoptimised copies in the tests.
+function(narad_link_libraries_first target)
+  narad_archives(first ${dir} ${D_TEST_DEPS})
+  list(TRANSFORM first REPLACE "(.+)" "$<TARGET_FILE:\\1>")
+  target_link_options(${target} PRIVATE LINKER:--whole-archive ${first} LINKER:--no-whole-archive)
+endfunction()
+
 # Adds a program with one source, and sets OUT to its name. a/b/x.cpp is built as a/b/a_b_x.
 function(narad_add_program out source)
   string(REGEX REPLACE "\\.cpp$" "" program ${dir}/${source})
@@ -174,6 +198,12 @@ function(narad_add_tests)
     narad_compile_as(${name}_test library ${test_layer})
   else()
     narad_compile_as(${name}_test test ${test_layer})
+  endif()
+  if(NARAD_STATIC)
+    narad_link_libraries_first(${name}_test)
+  endif()
+  if(test_layer STREQUAL node)
+    target_link_libraries(${name}_test PRIVATE ${NARAD_MALLOC})
   endif()
   if(NOT D_TEST_TIMEOUT)
     set(D_TEST_TIMEOUT 120)
