@@ -213,6 +213,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
       if (status.drain_id != RaftIndex(0)) status.wal_records += mirrors->records();
       status.unchecked_copies = moves && moves->has_unchecked_copies(status.drain_id);
       status.disk_missing = data->disks_missing() > 0;
+      if (cleanup) status.damaged_topics = cleanup->damaged().names(wire::kDamagedTopicsMax);
       return status;
     });
     co_return ok();
@@ -317,7 +318,9 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
 // Opens every part between the metastore and HTTP.
 Task<Result<void>> Node::Impl::open_parts() {
   const std::string node_id = data->identity().node_id;
-  cleanup = std::make_unique<storage::TopicCleanup>(env, *data, *metastore);
+  cleanup = std::make_unique<storage::TopicCleanup>(env, *data, *metastore, [this] {
+    if (plane) plane->membership().heartbeats().send_soon();
+  });
   NARAD_CO_TRY(co_await cleanup->find_directories());
   co_await start_clock();
   moves = std::make_unique<MoveParts>(env, config, *data, *metastore, plane.get(), options.moves);
@@ -518,6 +521,7 @@ void Node::Impl::open_monitor() {
 Task<void> Node::Impl::start_upkeep() {
   storage::DiskUpkeep::Parts parts{*partitions,
                                    *storage,
+                                   cleanup->damaged(),
                                    options.reserve,
                                    [this] { return ingress->is_open(); },
                                    std::bind_front(&monitor::NodeMetrics::data_missing, &publisher),

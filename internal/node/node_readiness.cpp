@@ -99,6 +99,8 @@ api::Readiness Node::Impl::readiness() const {
     for (std::string& trouble : storage->troubles()) r.waiting_for.push_back(std::move(trouble));
     std::ranges::move(partitions->health().troubles(), std::back_inserter(r.waiting_for));
   }
+  if (std::string trouble = cleanup ? cleanup->damaged().trouble() : ""; !trouble.empty())
+    r.waiting_for.push_back(std::move(trouble));
   if (!unapplied.empty()) r.waiting_for.push_back("restart: needed for " + unapplied);
   if (tiering) std::ranges::move(tiering->troubles(), std::back_inserter(r.waiting_for));
   return r;

@@ -30,7 +30,8 @@ class Link {
   void on_probe_ended(const Route& route, bool worked, Time sent_at, Time now);
   // This process was paused, so the time until now says nothing about the link.
   void on_pause(Time now);
-  // Call if the other node takes the reverse route to this one.
+  // Call if the other node takes the reverse route to this one. This node then leaves a detour as
+  // soon as the direct route works.
   void on_other_end_reversed();
 
   // ---- Decisions

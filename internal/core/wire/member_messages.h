@@ -18,6 +18,7 @@ namespace narad::wire {
 
 inline constexpr std::size_t kMemberMessageBytesMax = 1 << 20;
 inline constexpr std::size_t kBootstrapNodesMax = 64;
+inline constexpr std::size_t kDamagedTopicsMax = 16;
 
 // A member's cluster address.
 struct MemberAddress {
@@ -74,8 +75,8 @@ struct JoinAnswer {
   friend bool operator==(const JoinAnswer&, const JoinAnswer&) = default;
 };
 
-// A node's report on the messages that it accepted, for drains and holds. An older release sends
-// neither `refuses_produce` nor `unanswered`, so such a node never counts as empty.
+// A node's report for drains and stops, above all on the messages that it accepted. An older
+// release sends neither `refuses_produce` nor `unanswered`, so such a node never counts as empty.
 struct DrainStatus {
   RaftIndex drain_id{0};  // 0: not draining, as far as the node knows
   // The node responds 503 to produce requests because of that drain. It will also do so after a
@@ -91,6 +92,9 @@ struct DrainStatus {
   // its last partition moved away.
   bool unchecked_copies = false;
   bool disk_missing = false;  // one of its disks is missing, so the copies there cannot be checked
+  // Topics whose replicas the node cannot use until an operator repairs their directories. A list
+  // of kDamagedTopicsMax names may be incomplete.
+  std::vector<std::string> damaged_topics = {};
 
   // Returns true if every accepted message is in a partition and the node accepts no more.
   bool empty_under(RaftIndex drain) const {

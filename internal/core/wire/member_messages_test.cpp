@@ -64,6 +64,9 @@ TEST(MemberMessages, Each_RoundTrips) {
   EXPECT_EQ(decode_join_answer(encode(admitted())).value(), admitted());
   EXPECT_EQ(decode_heartbeat_request(encode(beat())).value(), beat());
   EXPECT_EQ(decode_heartbeat_request(encode(beat_with_the_time())).value(), beat_with_the_time());
+  HeartbeatRequest damaged = beat();
+  damaged.drain.damaged_topics = {"bills", "orders"};
+  EXPECT_EQ(decode_heartbeat_request(encode(damaged)).value(), damaged);
   const HeartbeatRequest held = beat_of_one_that_is_held();
   EXPECT_EQ(decode_heartbeat_request(encode(held)).value(), held);
   EXPECT_TRUE(held.drain.empty_for_stop(RaftIndex(60)));

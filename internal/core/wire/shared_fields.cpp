@@ -35,6 +35,8 @@ void describe_drain(DrainStatus& m, json::Table& t) {
   t.optional("unjudged_copies", m.unchecked_copies);
   t.optional("disk_missing", m.disk_missing);
   t.optional("hold_id", m.hold_id);
+  if (t.has("damaged_topics", !m.damaged_topics.empty()))
+    t.list("damaged_topics", m.damaged_topics, kDamagedTopicsMax, kFreeTextBytesMax);
 }
 
 void release_fields(json::Table& t, NodeRelease& release) {

@@ -79,6 +79,7 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
      {Severity::warning, "store_read_only", "Nodes do not write to the object store.",
       "Unless this is a rehearsal, remove tiering.read_only and restart them."}},
     {"disk", kDiskTrouble},
+    {"damaged topic:", kDiskTrouble},
     {"data directory:", kDiskTrouble},
     {"data_missing:", kDiskTrouble}};
 

@@ -67,6 +67,18 @@ TEST_F(ReplicaGuards, SafeToStop_PassesOnlyIfEnoughOthersAreInSyncAndRespond) {
   EXPECT_EQ(stop_rules(other), "");
 }
 
+TEST_F(ReplicaGuards, SafeToStop_CountsNoReplicaInADamagedTopicDirectory) {
+  std::vector<std::string>& damaged =
+      std::ranges::find(facts.members, other, &wire::MemberFacts::id)->drain.value().damaged_topics;
+  damaged = {"another"};
+  EXPECT_EQ(stop_rules(owner), "");
+  damaged = {"r"};
+  EXPECT_EQ(stop_rules(owner), "min_in_sync");
+  EXPECT_EQ(stop_rules(other), "") << "the repair may need a stop";
+  damaged.assign(wire::kDamagedTopicsMax, "another");
+  EXPECT_EQ(stop_rules(owner), "min_in_sync") << "a full list may leave topics out";
+}
+
 TEST_F(ReplicaGuards, SafeToStop_AdvisesWaitingOnlyIfAReplicaIsSpare) {
   metastore::CreateTopic all = replicated("all", Incarnation(8), 4);
   all.min_in_sync = 4;

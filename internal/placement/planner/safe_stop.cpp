@@ -63,18 +63,35 @@ class StopCheck {
     return m != nullptr && m->held();
   }
 
+  // Returns the members whose directory of the topic is or may be damaged.
+  std::set<std::string> damaged_on(const std::string& topic) const {
+    std::set<std::string> members;
+    for (const wire::MemberFacts& f : facts_.members) {
+      if (!f.drain) continue;
+      const std::vector<std::string>& names = f.drain->damaged_topics;
+      if (names.size() == wire::kDamagedTopicsMax || std::ranges::count(names, topic) > 0)
+        members.insert(f.id);
+    }
+    return members;
+  }
+
   void scan_partitions() {
     std::set<std::string> doubted;
     state_.members.for_each([&](const std::shared_ptr<const Member>& m) {
       if (!trouble_with(m->id).empty()) doubted.insert(m->id);
     });
     state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
+      std::set<std::string> unusable = damaged_on(row->topic.name);
+      unusable.insert(doubted.begin(), doubted.end());
       for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
         const Assignment& a = row->assignments[p];
         const std::string name = to_string(TopicPartition{row->topic.name, PartitionId(p)});
         if (a.replicated()) {
-          if (!metastore::needs_replica_on(state_, row->topic, a, node_, doubted)) continue;
-          (a.replicas.size() > row->topic.min_in_sync ? needed_ : always_needed_).add(name);
+          if (metastore::needs_replica_on(state_, row->topic, a, node_, doubted)) {
+            (a.replicas.size() > row->topic.min_in_sync ? needed_ : always_needed_).add(name);
+          } else if (metastore::needs_replica_on(state_, row->topic, a, node_, unusable)) {
+            needed_for_damage_.add(name);
+          }
           continue;
         }
         const bool moves = !a.target_node.empty();
@@ -101,6 +118,8 @@ class StopCheck {
     };
     report(needed_,
            "Another replica is down or catching up: wait until narad topic info shows it in sync");
+    report(needed_for_damage_,
+           "Another replica is in a damaged topic directory: see narad cluster doctor");
     report(always_needed_,
            "The topic's min_in_sync equals its replication factor: lower it with narad topic edit, "
            "or accept the pause");
@@ -225,7 +244,7 @@ class StopCheck {
   const raft::Configuration& configuration_;
   const wire::LeaderFacts& facts_;
   const std::set<std::string>& absent_;
-  Tally owned_, needed_, always_needed_, sources_, inbound_, rescues_;
+  Tally owned_, needed_, needed_for_damage_, always_needed_, sources_, inbound_, rescues_;
   StopVerdict verdict_;
 };
 

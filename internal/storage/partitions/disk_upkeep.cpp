@@ -17,6 +17,7 @@ Task<void> DiskUpkeep::run() {
     parts_.on_missing(parts_.watch.missing().size());
     co_await sleep_for(env_, StorageWatch::kInterval);
     co_await check_disks();
+    co_await parts_.damaged.check_again();
     (void)co_await parts_.partitions.close_idle_to_fit(0);  // connections may have grown
     if (round % kChecksPerRefill == 0) co_await refill_reserve();
   }

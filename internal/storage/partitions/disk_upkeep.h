@@ -1,7 +1,7 @@
 #pragma once
-// DiskUpkeep is the loop that runs the checks of StorageWatch and DiskHealth, keeps the open
-// partitions within the limit on open files, and refills the disks' space reserves. Owned by the
-// node; runs on its event loop.
+// DiskUpkeep is the loop that runs the checks of StorageWatch, DiskHealth and DamagedTopics,
+// keeps the open partitions within the limit on open files, and refills the disks' space reserves.
+// Owned by the node; runs on its event loop.
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "internal/storage/datadir/disk_reserve.h"
+#include "internal/storage/partitions/damaged_topics.h"
 #include "internal/storage/partitions/storage_watch.h"
 
 namespace narad::storage {
@@ -19,6 +20,7 @@ class DiskUpkeep {
   struct Parts {
     Partitions& partitions;
     StorageWatch& watch;
+    DamagedTopics& damaged;
     datadir::DiskReserve* reserve;   // null if the node keeps none
     std::function<bool()> wal_open;  // see StorageWatch::check()
     // Receive the number of partitions whose files are missing, and the size of the reserves.

@@ -799,12 +799,14 @@ Task<Result<std::string>> Partitions::sweep_directory(const datadir::Disk& disk,
   auto job = [&fs = env_.fs, &log = env_.log, disk, topic, self = options_.node_id,
               view = metastore_.view()]() -> Result<std::string> {
     const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, topic));
-    if (!stored && stored.error().code() != Errc::not_found) return stored.error();
+    const bool damaged = !stored && stored.error().code() == Errc::data_loss;
+    if (!stored && !damaged && stored.error().code() != Errc::not_found) return stored.error();
     const auto* row = view->topics.find(topic);
     if (stored && row != nullptr && stored.value() == row->topic.incarnation) return std::string();
     if (row != nullptr &&
         (has_used_partition(*row, self, disk) || has_replica_in_sync(*row, {self, disk.id})))
       return damaged_incarnation_error(disk, *row);
+    if (damaged) return stored.error();
     NARAD_TRY(bool there, exists(fs, datadir::topic_path(disk, topic)));
     if (!there) return std::string();
     NARAD_TRY(const auto content,

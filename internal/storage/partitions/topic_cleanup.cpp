@@ -14,8 +14,13 @@ constexpr Nanos kPurgeRetry = std::chrono::seconds(10);
 
 }  // namespace
 
-TopicCleanup::TopicCleanup(Env& env, const datadir::DataDir& data, metastore::Proposer& metastore)
-    : env_(env), data_(data), metastore_(metastore), first_sweep_ended_(env) {}
+TopicCleanup::TopicCleanup(Env& env, const datadir::DataDir& data, metastore::Proposer& metastore,
+                           std::function<void()> damage_changed)
+    : env_(env),
+      data_(data),
+      metastore_(metastore),
+      damaged_(env, data.identity().node_id, metastore, std::move(damage_changed)),
+      first_sweep_ended_(env) {}
 
 Task<void> TopicCleanup::finish_removals(std::vector<datadir::Disk> disks) {
   for (const datadir::Disk& disk : disks) {
@@ -95,9 +100,10 @@ Task<Result<void>> TopicCleanup::sweep_directory(Partitions& partitions,
     // This needs an operator. It must not block the other topics.
     // Operator: Its `topic.incarnation` file is missing or damaged. The topic's partitions get 503
     // here, and its stale copies can block a decommission. If the directory belongs to the current
-    // topic, write the 16 hexadecimal digits from `why` into the file, and restart.
+    // topic, write the 16 hexadecimal digits from `why` into the file.
     NARAD_LOG_ERROR(env_.log, "topic directory is damaged; leaving it unchanged",
                     {"topic", found.topic}, {"why", swept.error()});
+    damaged_.add(found.disk, found.topic, swept.error());
     co_return ok();
   }
   NARAD_CO_TRY(const std::string quarantined, std::move(swept));

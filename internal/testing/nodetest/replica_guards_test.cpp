@@ -79,6 +79,30 @@ TEST_F(GuardedReplicas, FollowersFilesVanish_ItGetsThemAgain) {
   EXPECT_EQ(log_on(follower), log_on(owner));
 }
 
+TEST_F(GuardedReplicas,
+       IdleFollowersTopicDirectoryIsDamaged_NoOtherNodeIsSafeToStopUntilItsRepair) {
+  const std::string file = "/data/topics/t/topic.incarnation";
+  sim::SimFs& disk = machine(follower).disk();
+  const Bytes sound = disk.seen_bytes(file).value();
+  const auto reasons = [&](int node) {
+    const auto verdict = on(owner, admin(owner).safe_to_stop(cat("n", node)));
+    std::string all;
+    for (const auto& reason : verdict.value().reasons) all += reason.detail;
+    return all;
+  };
+  cut_power({follower}, [&] { ASSERT_TRUE(replace_file(disk, file, as_bytes("garbage"))); });
+  EXPECT_THAT(broker(follower).readiness().waiting_for,
+              testing::Contains(testing::AllOf(HasSubstr("damaged topic: " + file),
+                                               HasSubstr(to_hex16(topic.incarnation.value())))));
+  EXPECT_THAT(reasons(owner), HasSubstr("damaged topic directory"));
+  EXPECT_EQ(reasons(follower), "");
+
+  ASSERT_TRUE(replace_file(disk, file, sound));
+  sim.run_for(4s);
+  EXPECT_FALSE(has_trouble(*this, follower, "damaged topic"));
+  EXPECT_EQ(reasons(owner), "");
+}
+
 TEST_F(GuardedReplicas, IdleOwnersFilesVanish_AFollowerTakesOverAndRefillsIt) {
   ASSERT_TRUE(machine(owner).disk().rename(kDirectory, "/elsewhere"));
   sim.run_for(30s);
