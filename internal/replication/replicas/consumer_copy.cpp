@@ -207,9 +207,10 @@ Result<StoredConsumers> read_consumers(FileSystem& fs, const std::string& direct
       {std::move(positions), std::move(loaded.history), now, std::move(links.cursors)}, damaged};
 }
 
-Result<std::string> offer_consumers(FileSystem& fs, const std::string& directory,
-                                    Incarnation incarnation, Offset end, UnixMillis now) {
+Result<ConsumerOffer> offer_consumers(FileSystem& fs, const std::string& directory,
+                                      Incarnation incarnation, Offset end, UnixMillis now) {
   NARAD_TRY(StoredConsumers stored, read_consumers(fs, directory, incarnation, now));
+  const bool was_damaged = stored.damaged;
   if (reach_of(stored.copy) > end) {
     NARAD_TRY(forget_consumers_from(fs, directory, incarnation, end));
     NARAD_TRY(stored, read_consumers(fs, directory, incarnation, now));
@@ -222,7 +223,7 @@ Result<std::string> offer_consumers(FileSystem& fs, const std::string& directory
     NARAD_TRY(store_consumer_copy(fs, directory, incarnation, bytes, now));
   }
   if (reach_of(stored.copy) == Offset(0)) bytes.clear();
-  return bytes;
+  return ConsumerOffer{std::move(bytes), was_damaged};
 }
 
 Result<bool> restore_cursors(FileSystem& fs, const std::string& directory, Incarnation incarnation,
@@ -240,10 +241,10 @@ Result<bool> restore_cursors(FileSystem& fs, const std::string& directory, Incar
   return any;
 }
 
-Result<void> forget_consumers_from(FileSystem& fs, const std::string& directory,
+Result<bool> forget_consumers_from(FileSystem& fs, const std::string& directory,
                                    Incarnation incarnation, Offset from) {
   const std::uint64_t identity = incarnation.value();
-  NARAD_TRY(delivery::clamp_consumer_state(fs, directory, identity, from));
+  NARAD_TRY(const auto report, delivery::clamp_consumer_state(fs, directory, identity, from));
   // Rewriting the history with the earliest time ends its delays, which is safe.
   const UnixMillis earliest{0};
   NARAD_TRY(const auto loaded, delivery::load_history(fs, directory, identity, from, earliest));
@@ -262,7 +263,7 @@ Result<void> forget_consumers_from(FileSystem& fs, const std::string& directory,
     // empty file counts as a lost cursor, whose link starts again at its attach offset.
     NARAD_TRY(replace_file(fs, join_path(directory, name), {}));
   }
-  return ok();
+  return !report.unreadable.empty();
 }
 
 }  // namespace narad::replication

@@ -93,10 +93,14 @@ struct StoredConsumers {
 Result<StoredConsumers> read_consumers(FileSystem& fs, const std::string& directory,
                                        Incarnation incarnation, UnixMillis now);
 
-// Returns an encoded copy of a follower's stored state, or an empty string if it has none. It first
-// removes what is damaged, or refers to offsets from the log's `end` on. Blocking.
-Result<std::string> offer_consumers(FileSystem& fs, const std::string& directory,
-                                    Incarnation incarnation, Offset end, UnixMillis now);
+struct ConsumerOffer {
+  std::string bytes;  // an encoded copy; empty if there is no state
+  bool was_damaged = false;
+};
+// Returns a follower's stored state. It first removes what is damaged, or refers to offsets from
+// the log's `end` on. Blocking.
+Result<ConsumerOffer> offer_consumers(FileSystem& fs, const std::string& directory,
+                                      Incarnation incarnation, Offset end, UnixMillis now);
 
 // Stores those of the cursors that the directory lacks, or has only in a damaged file. Returns
 // whether there were any. Blocking.
@@ -104,8 +108,9 @@ Result<bool> restore_cursors(FileSystem& fs, const std::string& directory, Incar
                              const std::vector<fanout::FanoutCursor>& cursors);
 
 // Durably removes from the stored state everything about offsets at or above `from`. Call it before
-// those offsets can be given to other records. Blocking.
-Result<void> forget_consumers_from(FileSystem& fs, const std::string& directory,
+// those offsets can be given to other records. Returns true if it has also removed damaged acks.
+// Blocking.
+Result<bool> forget_consumers_from(FileSystem& fs, const std::string& directory,
                                    Incarnation incarnation, Offset from);
 
 }  // namespace narad::replication

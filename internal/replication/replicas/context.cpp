@@ -120,10 +120,12 @@ void Context::prune() {
     partitions.confirmed_leases().forget_if(is_gone);
     prune_complete_at_ = 2 * complete_.size();
   }
-  std::erase_if(replaced, [&](const TopicPartition& id) {
+  const auto is_elsewhere = [&](const TopicPartition& id) {
     const Assignment* row = view->assignment(id.topic, id.partition);
     return row == nullptr || row->replica_on(node_id) == nullptr;
-  });
+  };
+  std::erase_if(replaced, is_elsewhere);
+  std::erase_if(lacking_acks, is_elsewhere);
   const Nanos since = env.clock.mono() - kFailureMemory;
   std::erase_if(failed_at_, [&](const auto& item) { return item.second < since; });
 }

@@ -168,6 +168,9 @@ class Context {
   // The partitions that this process has lost without a hand-over, until a successor has sent its
   // consumer state. Their delivery counts may be from after the change of owner.
   std::set<TopicPartition> replaced;
+  // The partitions whose damaged consumer state this process has replaced with what was left of it,
+  // until another replica has supplied the rest. Their files no longer show the damage.
+  std::set<TopicPartition> lacking_acks;
   // Called by hand_over() before its proposal.
   std::function<void(const TopicPartition&, Incarnation)> handing_over = [](const TopicPartition&,
                                                                             Incarnation) {};

@@ -88,7 +88,7 @@ Task<Result<void>> FollowerRole::store() {
   co_return stored;
 }
 
-Task<Result<std::string>> FollowerRole::offer() {
+Task<Result<ConsumerOffer>> FollowerRole::offer() {
   (void)co_await store();
   const auto turn = co_await storing_.lock();
   if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
@@ -101,7 +101,7 @@ Task<Result<std::string>> FollowerRole::offer() {
   co_return co_await blocking(env_, "follower consumer state", std::move(job));
 }
 
-Task<Result<void>> FollowerRole::forget_from(Offset from) {
+Task<Result<bool>> FollowerRole::forget_from(Offset from) {
   const auto turn = co_await storing_.lock();
   if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
   writer_.reset();
@@ -319,12 +319,14 @@ Task<Result<void>> Followers::cut(const std::string& caller, const ReplicaRef& r
     NARAD_TRY(check(caller, ref));
     return ok();
   };
-  auto work = [directory = datadir::partition_path(disk, ref.id), incarnation = ref.incarnation,
-               at](FileSystem& fs) -> Result<std::string> {
-    NARAD_TRY(cut_replica(fs, directory, incarnation, at));
+  const auto was_damaged = std::make_shared<bool>(false);
+  auto work = [directory = datadir::partition_path(disk, ref.id), incarnation = ref.incarnation, at,
+               was_damaged](FileSystem& fs) -> Result<std::string> {
+    NARAD_TRY(*was_damaged, cut_replica(fs, directory, incarnation, at));
     return std::string();
   };
   NARAD_CO_TRY(co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(work)));
+  if (*was_damaged) context_.lacking_acks.insert(ref.id);
   ++context_.stats.logs_cut;
   NARAD_LOG_INFO(context_.env.log, "cut a replica's log where it differs from the owner's",
                  {"partition", to_string(ref.id)}, {"offset", at.offset});
@@ -366,14 +368,17 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
     const Offset end = log->view()->hwm;
     const auto role = role_of(pin);
     if (!role) co_return Error(Errc::unavailable, "the partition is closing");
-    NARAD_CO_TRY(co_await role->forget_from(end));
+    NARAD_CO_TRY(const bool was_damaged, co_await role->forget_from(end));
+    if (was_damaged) context_.lacking_acks.insert(call.to.id);
     NARAD_CO_TRY(co_await log->give_up_from(end));
     NARAD_CO_TRY(check(caller, call.to));
   }
   // This comes before the append, because the state may refer to records that this log has lost.
   std::string offered;
   if (const auto role = role_of(pin); role && call.asks_consumers) {
-    NARAD_CO_TRY(offered, co_await role->offer());
+    NARAD_CO_TRY(ConsumerOffer offer, co_await role->offer());
+    if (offer.was_damaged) context_.lacking_acks.insert(call.to.id);
+    offered = std::move(offer.bytes);
     NARAD_CO_TRY(check(caller, call.to));
     if (!offered.empty() && context_.replaced.contains(call.to.id)) {
       NARAD_CO_TRY(ConsumerCopy copy, decode_consumer_copy(offered, call.to.incarnation));
@@ -488,6 +493,7 @@ Task<Result<void>> Followers::take_consumers(AppendCall& call, const storage::Pi
   if (!call.consumers.empty() && state.end.offset >= call.committed) {
     role->keep(std::move(call.consumers));
     context_.replaced.erase(call.to.id);
+    context_.lacking_acks.erase(call.to.id);
     state.took_consumers = true;
   }
   if (call.stores_consumers) {

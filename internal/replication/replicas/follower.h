@@ -24,9 +24,9 @@ class FollowerRole final : public storage::ReplicaRole {
   // Writes the copy that is waiting, if there is one.
   Task<Result<void>> store();
   // Returns what offer_consumers() does, for the log as it is.
-  Task<Result<std::string>> offer();
+  Task<Result<ConsumerOffer>> offer();
   // Calls forget_consumers_from().
-  Task<Result<void>> forget_from(Offset from);
+  Task<Result<bool>> forget_from(Offset from);
   // Offers the journal of leases if it is later than `known`, and says whether it is suspect.
   Task<Result<HeldLeases>> offer_leases(delivery::LeaseVersion known);
   // Handles the journal of leases in a call. It stores the bytes only if `log_is_level`.

@@ -28,7 +28,8 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       reopen_(std::move(reopen)),
       core_(context.options.silence, context.env.clock.mono()),
       capture_(context.env, opened),
-      lacks_acks_(doubt_leases() || delivery_->stats().state_unreadable_total > 0),
+      lacks_acks_(doubt_leases() || delivery_->stats().state_unreadable_total > 0 ||
+                  context.lacking_acks.contains(id_)),
       doubts_consumers_(lacks_acks_ || !context.is_complete(id_, own_state())),
       decide_(context.env),
       news_(context.env),
@@ -36,6 +37,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       progress_(context.env),
       capture_due_(context.env),
       tasks_(context.env) {
+  if (delivery_->stats().state_unreadable_total > 0) context_.lacking_acks.insert(id_);
   if (lacks_acks_) delivery_->rewrite();
   log_->observe_writes(this);
   leases_.observe(this);

@@ -96,6 +96,7 @@ Task<void> Owner::await_acks() {
         std::min(deadline.left(context_.env), context_.options.silence));
   }
   lacks_acks_ = false;
+  context_.lacking_acks.erase(id_);
   context_.partitions.wake_topic(id_.topic);
 }
 

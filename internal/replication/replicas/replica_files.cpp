@@ -86,10 +86,11 @@ storage::Partitions::Work beginning_of(const Context& context, const Row& row, N
   };
 }
 
-Result<void> cut_replica(FileSystem& fs, const std::string& directory, Incarnation incarnation,
+Result<bool> cut_replica(FileSystem& fs, const std::string& directory, Incarnation incarnation,
                          seglog::Position at) {
-  NARAD_TRY(forget_consumers_from(fs, directory, incarnation, at.offset));
-  return seglog::cut_log(fs, directory, at);
+  NARAD_TRY(const bool was_damaged, forget_consumers_from(fs, directory, incarnation, at.offset));
+  NARAD_TRY(seglog::cut_log(fs, directory, at));
+  return was_damaged;
 }
 
 }  // namespace narad::replication

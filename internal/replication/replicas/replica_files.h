@@ -23,8 +23,9 @@ struct NewReplica {
 inline constexpr ErrorReason kAwaitsSweep{"awaits_sweep"};
 storage::Partitions::Work beginning_of(const Context& context, const Row& row, NewReplica replica);
 
-// Removes the log from `at` on, and the consumer state that refers to it. Blocking.
-Result<void> cut_replica(FileSystem& fs, const std::string& directory, Incarnation incarnation,
+// Removes the log from `at` on, and the consumer state that refers to it. Returns what
+// forget_consumers_from() does. Blocking.
+Result<bool> cut_replica(FileSystem& fs, const std::string& directory, Incarnation incarnation,
                          seglog::Position at);
 
 }  // namespace narad::replication

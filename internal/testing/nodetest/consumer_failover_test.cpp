@@ -270,6 +270,29 @@ TEST_F(ConsumerFailover, DamagedAcks_AreReportedByAComparisonAndRepairedByItOrTh
   }
 }
 
+Task<void> compare_replicas(Node& node) {
+  const TopicPartition id{"orders", PartitionId(0)};
+  (void)co_await node.replicas().compare(id, "");
+}
+
+// The repair first replaces the damaged file with a sound one that has no acks.
+TEST_F(ConsumerFailover, OwnerDiesWhileItsSuccessorsAcksAreRepaired_ItWaitsForThoseOfTheOther) {
+  produce(5);
+  EXPECT_EQ(consume_all(c, 2, parent).size(), 5u);
+  c.sim.run_for(5s);
+  damage(3, "consumer.offset");
+  c.running(1).tasks.spawn("verify", compare_replicas(c.running(1).node));
+  const sim::SimFs& disk = c.machine(3).disk();
+  ASSERT_TRUE(c.sim.run_until(
+      [&] {
+        return disk.seen_bytes("/data/topics/orders/p00000/consumer.offset.unreadable").has_value();
+      },
+      10s));
+  lose_owner();
+  ASSERT_EQ(owner_of(c, parent), 3);
+  EXPECT_EQ(deliveries(), Counts{});
+}
+
 Task<bool> refresh_backlog(backlog::BacklogTracker& tracker) {
   co_await tracker.refresh();
   co_return true;
