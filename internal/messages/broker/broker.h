@@ -257,7 +257,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   cluster::ReadIndexBatcher barriers_;  // of catch_up()
   FailoverWatch failovers_;
   OwnerWatch owners_{env_, metastore_, remote_};
-  Revoker revoker_{env_, node_id_, metastore_, local_, remote_};
+  Revoker revoker_{env_, node_id_, metastore_, local_, remote_, failovers_};
   Lessors lessors_;
   std::set<std::string> slow_owners_;  // whose next consume call gets the long deadline
   AnswerSizes answer_sizes_;

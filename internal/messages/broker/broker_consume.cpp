@@ -316,9 +316,10 @@ Task<Broker::Messages> Broker::poll_remote_owners(const ConsumeRequest& request,
 
 Task<Result<Broker::Messages>> Broker::consume_at(std::string owner, const ConsumeRequest& request,
                                                   std::uint32_t* failed, wire::OwnerState* state) {
-  if (revoker_.awaits(request.topic, request.incarnation, owner))
-    co_await revoker_.wait_for(request.topic, request.incarnation, owner,
-                               Deadline::after(env_, kSlowFailure));
+  if (revoker_.awaits(request.topic, request.incarnation, owner)) {
+    NARAD_CO_TRY(co_await revoker_.wait_for(request.topic, request.incarnation, request.partition,
+                                            owner, Deadline::after(env_, kSlowFailure)));
+  }
   const bool was_slow = slow_owners_.contains(owner);
   Result<Messages> found = co_await call_owner(owner, request, failed, state);
   if (found || was_slow || !slow_owners_.contains(owner)) co_return found;
@@ -335,7 +336,8 @@ Task<void> Broker::revoke(std::string topic, Incarnation incarnation,
   const auto found = row(topic, incarnation);
   for (const ReceiptHandle& handle : handles) {
     const auto owner = found ? owner_of(*found.value(), handle.partition) : found.error();
-    if (owner) co_await revoker_.wait_for(topic, incarnation, owner.value(), deadline);
+    if (!owner) continue;
+    (void)co_await revoker_.wait_for(topic, incarnation, handle.partition, owner.value(), deadline);
   }
 }
 

@@ -175,8 +175,8 @@ Task<void> Broker::run_call(std::string owner, ConsumeRequest request,
   call->ended.notify_all();
   if (!call->abandoned) co_return;
   revoker_.revoke(request.topic, request.incarnation, handles_of(*call->found));
-  co_await revoker_.wait_for(request.topic, request.incarnation, owner,
-                             Deadline::after(env_, std::chrono::seconds(1)));
+  (void)co_await revoker_.wait_for(request.topic, request.incarnation, request.partition, owner,
+                                   Deadline::after(env_, std::chrono::seconds(1)));
   overdue_.erase(overdue_.find(owner));
   overdue_ended_.notify_all();
 }

@@ -13,12 +13,13 @@ constexpr Nanos kRevocationsAtStop = std::chrono::seconds(2);
 }  // namespace
 
 Revoker::Revoker(Env& env, std::string node_id, metastore::Proposer& metastore, LocalBroker& local,
-                 RemoteOwners* remote)
+                 RemoteOwners* remote, FailoverWatch& failovers)
     : env_(env),
       node_id_(std::move(node_id)),
       metastore_(metastore),
       local_(local),
       remote_(remote),
+      failovers_(failovers),
       changed_(env),
       tasks_(env) {
   local_.on_stranded([this](const Topic& topic, const std::vector<ReceiptHandle>& handles) {
@@ -71,10 +72,19 @@ bool Revoker::awaits(const std::string& topic, Incarnation incarnation,
   return found != topics_.end() && found->second.awaits(node);
 }
 
-Task<void> Revoker::wait_for(std::string topic, Incarnation incarnation, std::string node,
-                             Deadline deadline) {
-  while (awaits(topic, incarnation, node) && !deadline.passed(env_))
+Task<Result<void>> Revoker::wait_for(std::string topic, Incarnation incarnation,
+                                     std::optional<PartitionId> partition, std::string node,
+                                     Deadline deadline) {
+  if (!awaits(topic, incarnation, node)) co_return ok();
+  auto confirmed = until_confirmed({topic, incarnation}, node, deadline);
+  co_return co_await failovers_.while_owner(std::move(confirmed), node, topic, partition,
+                                            Errc::not_owner);
+}
+
+Task<Result<void>> Revoker::until_confirmed(TopicId topic, std::string node, Deadline deadline) {
+  while (awaits(topic.first, topic.second, node) && !deadline.passed(env_))
     (void)co_await changed_.wait_for(deadline.left(env_));
+  co_return ok();
 }
 
 void Revoker::wake() {

@@ -75,6 +75,11 @@ TEST_F(ReplicaGuards, SafeToStop_CountsNoReplicaInADamagedTopicDirectory) {
   damaged = {"r"};
   EXPECT_EQ(stop_rules(owner), "min_in_sync");
   EXPECT_EQ(stop_rules(other), "") << "the repair may need a stop";
+  std::vector<std::string>& owners =
+      std::ranges::find(facts.members, owner, &wire::MemberFacts::id)->drain.value().damaged_topics;
+  owners = {"r"};
+  EXPECT_EQ(stop_rules(other), "") << "also if a second replica is damaged";
+  owners.clear();
   damaged.assign(wire::kDamagedTopicsMax, "another");
   EXPECT_EQ(stop_rules(owner), "min_in_sync") << "a full list may leave topics out";
 }

@@ -63,14 +63,16 @@ class StopCheck {
     return m != nullptr && m->held();
   }
 
-  // Returns the members whose directory of the topic is or may be damaged.
+  // Returns the members whose directory of the topic is or may be damaged. Returns none if the
+  // stopping node's is: its stop takes no working replica away, and the repair may need it.
   std::set<std::string> damaged_on(const std::string& topic) const {
     std::set<std::string> members;
     for (const wire::MemberFacts& f : facts_.members) {
       if (!f.drain) continue;
       const std::vector<std::string>& names = f.drain->damaged_topics;
-      if (names.size() == wire::kDamagedTopicsMax || std::ranges::count(names, topic) > 0)
-        members.insert(f.id);
+      const bool is_named = std::ranges::count(names, topic) > 0;
+      if (is_named && f.id == node_) return {};
+      if (is_named || names.size() == wire::kDamagedTopicsMax) members.insert(f.id);
     }
     return members;
   }

@@ -111,19 +111,16 @@ void Context::prune() {
     const Assignment* row = view->assignment(item.first.topic, item.first.partition);
     return row == nullptr || row->owner_epoch != item.second.epoch;
   });
-  if (complete_.size() > prune_complete_at_) {
-    const auto is_gone = [&](const auto& item) {
-      const Assignment* row = view->assignment(item.first.topic, item.first.partition);
-      return row == nullptr || row->replica_on(node_id) == nullptr;
-    };
-    std::erase_if(complete_, is_gone);
-    partitions.confirmed_leases().forget_if(is_gone);
-    prune_complete_at_ = 2 * complete_.size();
-  }
   const auto is_elsewhere = [&](const TopicPartition& id) {
     const Assignment* row = view->assignment(id.topic, id.partition);
     return row == nullptr || row->replica_on(node_id) == nullptr;
   };
+  if (complete_.size() > prune_complete_at_) {
+    const auto is_gone = [&](const auto& item) { return is_elsewhere(item.first); };
+    std::erase_if(complete_, is_gone);
+    partitions.confirmed_leases().forget_if(is_gone);
+    prune_complete_at_ = 2 * complete_.size();
+  }
   std::erase_if(replaced, is_elsewhere);
   std::erase_if(lacking_acks, is_elsewhere);
   const Nanos since = env.clock.mono() - kFailureMemory;

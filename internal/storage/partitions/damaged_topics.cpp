@@ -61,7 +61,9 @@ std::string DamagedTopics::trouble() const {
   if (by_directory_.empty()) return {};
   const std::size_t others = by_directory_.size() - 1;
   return cat("damaged topic: ", by_directory_.begin()->second.why,
-             others == 0 ? "" : cat(". The log names ", counted(others, "other topic")));
+             others == 0 ? ""
+                         : cat(". The log names ",
+                               counted(others, "other directory", "other directories")));
 }
 
 }  // namespace narad::storage

@@ -38,7 +38,14 @@ struct FailingCluster : Cluster {
   // Produces to the victim's partition, and returns how long a long poll takes to deliver that.
   Nanos time_to_deliver(bool pinned) {
     const Nanos began = sim.now();
+    produce();
+    consume(pinned);
+    return sim.now() - began;
+  }
+  void produce() {
     EXPECT_TRUE(on(survivor, broker(survivor).produce(message_for(topic, lost, "after"))));
+  }
+  void consume(bool pinned) {
     api::ConsumeRequest request;
     request.topic = topic.name;
     request.incarnation = topic.incarnation;
@@ -49,7 +56,6 @@ struct FailingCluster : Cluster {
                 leased.value()[0].record.payload == "after" &&
                 leased.value()[0].handle.partition == lost)
         << (leased ? "not the message" : leased.error().text());
-    return sim.now() - began;
   }
 };
 
@@ -59,6 +65,21 @@ TEST(Failover, OwnerKilled_DeliversAgainAtOnce) {
       FailingCluster c(pinned ? 1 : 2, leads);
       c.kill();
       EXPECT_LT(c.time_to_deliver(pinned) / 1ms, leads ? 500 : 200) << leads << pinned;
+    }
+  }
+}
+
+// The outcome of the call is unknown, and the dead node never confirms its revocation.
+TEST(Failover, OwnerKilledDuringACall_DeliversAgainAtOnce) {
+  for (const bool leads : {false, true}) {
+    for (const bool pinned : {false, true}) {
+      FailingCluster c(pinned ? 1 : 2, leads);
+      c.produce();
+      c.sim.run_for(1s);
+      const Nanos began = c.sim.now();
+      c.kill();
+      c.consume(pinned);
+      EXPECT_LT((c.sim.now() - began) / 1ms, leads ? 500 : 200) << leads << pinned;
     }
   }
 }
