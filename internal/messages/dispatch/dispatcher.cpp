@@ -8,6 +8,12 @@
 #include "pkg/base/text.h"
 
 namespace narad::dispatch {
+namespace {
+
+// By then, a mirror has learnt that a record is dispatched, or says itself that it may repeat some.
+constexpr Nanos kMirrorLag = std::chrono::seconds(3);
+
+}  // namespace
 
 struct Dispatcher::State {
   State(Env& e, Options options, RecordSource& s, CommitTarget& t)
@@ -41,7 +47,12 @@ struct Dispatcher::State {
   std::map<std::string, std::string> gone_errors;  // topic -> why its deletion is unconfirmed
   Nanos read_again{0};                             // after an error
   Nanos report_again{0};
-  bool reported_any = false;  // the last backlog report was not empty
+  struct Reroute {
+    Sequence end{0};  // above its records
+    Nanos ended_at{0};
+  };
+  std::map<Incarnation, Reroute> last_reroutes;  // by topic
+  bool reported_any = false;                     // the last backlog report was not empty
   Event wake;
   Event idle;
   TaskGroup tasks;  // last: its destructor asserts that no task is left
@@ -95,6 +106,12 @@ std::uint64_t Dispatcher::undispatched(const std::string& topic, Incarnation inc
     }
   }
   return records;
+}
+
+bool Dispatcher::may_repeat(Incarnation incarnation, Sequence stored) const {
+  const auto last = state_->last_reroutes.find(incarnation);
+  if (last == state_->last_reroutes.end()) return false;
+  return stored < last->second.end || state_->env.clock.mono() < last->second.ended_at + kMirrorLag;
 }
 
 Nanos Dispatcher::commit_delay() const {
@@ -210,10 +227,12 @@ Task<void> Dispatcher::State::send(Send next) {
   const BatchId id = next.id;
   const TopicPartition to = next.to;
   const Incarnation incarnation = next.batch.incarnation;
+  const bool rerouted = next.batch.rerouted;
   const Nanos sent_at = env.clock.mono();
   Task<Result<CommitOutcome>> call = target.commit(std::move(next.to), std::move(next.batch));
   auto outcome = co_await with_timeout(env, o.deadline, std::move(call));
   const Nanos now = env.clock.mono();
+  if (rerouted) last_reroutes[incarnation] = {source.durable_end(), now};
   // A late response is ignored, because the partition may have a new owner by then.
   const bool in_time = outcome && now - sent_at <= o.deadline;
   const bool committed = in_time && outcome->has_value();

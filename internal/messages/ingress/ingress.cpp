@@ -934,6 +934,7 @@ Claim Ingress::claim(OriginId origin) const {
   return {end, self.checkpoint, *self.backlog};
 }
 
+Sequence Ingress::stored_checkpoint() const { return impl_->stored; }
 Sequence Ingress::checkpoint() const { return impl_->checkpoint; }
 Sequence Ingress::durable_end() const { return impl_->durable_end; }
 Event& Ingress::changed() { return impl_->changed; }

@@ -137,6 +137,8 @@ class Ingress {
   // is missing: a WAL that was repaired looks like one that was compacted.
   bool vouches_for(OriginId origin) const;
   Claim claim(OriginId origin) const;
+  // Returns the sequence from which a restart would dispatch.
+  Sequence stored_checkpoint() const;
 
   // ---- for the dispatcher; documented in internal/messages/dispatch/source.h
   Sequence checkpoint() const;

@@ -46,7 +46,7 @@ struct Service::Located {
   std::map<PartitionId, std::string> unsearched;  // with the reason
   std::vector<std::string> doubts;                // about the WALs and the metadata
   std::optional<PartitionId> only;                // the search was limited to it
-  bool mirror_may_repeat = false;
+  std::uint64_t repeats = 0;                      // see wire::WalWaitCall
 
   // Returns the first reason why the topic may have more, or an empty string.
   std::string obstacle() const {
@@ -118,11 +118,11 @@ Task<Service::Located> Service::search_accepted(const Topic& topic, std::optiona
                                                 IdSearch search) {
   // This node must know every member, and afterwards every partition that has got a message.
   Result<void> current = co_await uses_.broker.catch_up();
-  bool mirror_may_repeat = false;
-  messages::PurgeReport wals = co_await empty_wals(topic, kSearchWalWait, &mirror_may_repeat);
+  std::uint64_t repeats = 0;
+  messages::PurgeReport wals = co_await empty_wals(topic, kSearchWalWait, &repeats);
   if (current) current = co_await uses_.broker.catch_up();
   Located out = co_await search_topic(topic, only, std::move(search));
-  out.mirror_may_repeat = mirror_may_repeat;
+  out.repeats = repeats;
   out.doubts = std::move(wals.obstacles);
   if (!current) out.doubts.push_back(current.error().text());
   co_return out;
@@ -241,11 +241,12 @@ Task<Result<void>> Service::change(metastore::TopicRowPtr row, messages::Message
   NARAD_CO_TRY(const Located found, co_await locate(topic, name, false));
   NARAD_CO_TRY(co_await change_located(topic, found, wanted));
   const metastore::ViewPtr view = uses_.metastore.view();
-  if (delay || (found.doubts.empty() && !found.mirror_may_repeat) ||
-      topic.ordering.deduplicates() || view->feature_level < kMachineFaultsFeatureLevel)
+  if (delay || (found.doubts.empty() && found.repeats == 0) || topic.ordering.deduplicates() ||
+      view->feature_level < kMachineFaultsFeatureLevel)
     co_return ok();
   // Each dead member causes one doubt. A producer has tried it before the node that stored a copy.
-  if (found.doubts.size() <= dead && !found.mirror_may_repeat) {
+  // A WAL repeats only what it has dispatched, so that is no newer than the copies either.
+  if (found.doubts.size() <= dead && (found.repeats & wire::kMirrorMayRepeat) == 0) {
     UnixMillis newest{0};
     for (const auto& [partition, records] : found.records)
       newest = std::max(newest, records.back().record.commit_time);

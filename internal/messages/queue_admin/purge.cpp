@@ -51,23 +51,23 @@ Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWai
 }
 
 Task<messages::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono::milliseconds wait,
-                                                bool* mirror_may_repeat) {
+                                                std::uint64_t* repeats) {
   if (topic.ordering.deduplicates()) co_return messages::PurgeReport();  // it bypasses them
   std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers{{node_id_, nullptr}};
   uses_.metastore.view()->members.for_each([&](const auto& member) { answers[member->id]; });
   const wire::WalWaitCall call{
       topic.name, topic.incarnation, static_cast<std::uint32_t>(wait.count()),
-      mirror_may_repeat != nullptr &&
-          uses_.metastore.view()->feature_level >= kMachineFaultsFeatureLevel};
+      repeats != nullptr && uses_.metastore.view()->feature_level >= kMachineFaultsFeatureLevel};
   ConcurrentTasks calls(env_);
   for (auto& [node, answer] : answers) answer = calls.add(wait_for_wal(node, call));
   co_await calls.run();
   messages::PurgeReport report;
   for (const auto& [node, answer] : answers) {
     Result<std::uint64_t> left = answer->value();
-    if (left && call.asks_mirror && left.value() >= wire::kMirrorMayRepeat) {
-      left.value() -= wire::kMirrorMayRepeat;
-      *mirror_may_repeat = true;
+    if (left && call.asks_mirror) {
+      constexpr std::uint64_t kBits = wire::kMirrorMayRepeat | wire::kWalMayRepeat;
+      *repeats |= left.value() & kBits;
+      left.value() &= ~kBits;
     }
     if (!left) {
       report.obstacles.push_back(

@@ -116,7 +116,7 @@ class Service final : public messages::Queues {
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
   // Counts the messages that the WALs still hold after `wait`, and notes the nodes that hold any.
   Task<messages::PurgeReport> empty_wals(const Topic& topic, std::chrono::milliseconds wait,
-                                         bool* mirror_may_repeat = nullptr);
+                                         std::uint64_t* repeats = nullptr);
   // Counts the backlog of the partitions, and notes those whose owners do not report.
   Task<messages::PurgeReport> count_backlog(const Topic& topic);
   // Counts the messages that wait in the parent of a delay child. Unless it is a dry run, it drops

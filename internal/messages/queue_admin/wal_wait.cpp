@@ -44,8 +44,12 @@ Task<Result<std::uint64_t>> WalWait::wait(wire::WalWaitCall call) {
   const Deadline until = Deadline::after(env_, std::chrono::milliseconds(call.wait_ms));
   for (Nanos pause = kWalPollMin;; pause = std::min(2 * pause, kWalPollMax)) {
     const std::uint64_t left = dispatcher->undispatched(call.topic, call.incarnation, end);
-    if (left == 0 || until.passed(env_))
-      co_return left | (call.asks_mirror && mirror_may_repeat_() ? wire::kMirrorMayRepeat : 0);
+    if (left == 0 || until.passed(env_)) {
+      if (!call.asks_mirror) co_return left;
+      const bool wal = dispatcher->may_repeat(call.incarnation, ingress_.stored_checkpoint());
+      co_return left | (wal ? wire::kWalMayRepeat : 0) |
+          (mirror_may_repeat_() ? wire::kMirrorMayRepeat : 0);
+    }
     co_await sleep_for(env_, pause);
   }
 }

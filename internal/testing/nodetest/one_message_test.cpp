@@ -202,6 +202,26 @@ TEST_F(LateCopy, MirrorRepeatsItAfterARestart_IsNotDelivered) {
   EXPECT_EQ(delivered(), "");
 }
 
+TEST_F(LateCopy, ReroutedAndThenRepeatedAfterACrash_IsNotDelivered) {
+  options.wrap_target = [this](dispatch::CommitTarget& inner) {
+    return std::make_unique<ScriptedTarget>(inner, script);
+  };
+  begin(1, 2);
+  const Topic other = create_child("other");
+  // The message of the other topic holds back the checkpoint.
+  script.refuse = [](const TopicPartition& to) { return to.partition == PartitionId(0); };
+  accept(other, 1);
+  id = accept(parent, 1)->id;
+  c.sim.run_for(10s);
+  ASSERT_TRUE(remove({id}));
+  restart(1, false, [&] { script.refuse = nullptr; });
+  EXPECT_EQ(delivered(), "");
+
+  ASSERT_EQ(remembered(), 1u);
+  ASSERT_TRUE(remove({accept(parent, 1)->id}));
+  EXPECT_EQ(remembered(), 1u) << "nothing has been rerouted since";
+}
+
 TEST_F(LateCopy, AnotherCopyIsNamedByItsOffset_ItStays) {
   strand(3);
   ASSERT_TRUE(remove({id, PartitionId(0), Offset(0)}));

@@ -168,7 +168,8 @@ void World::check_plan_and_revert() {
       if (pinned == entry.placement.pin && (!pinned || entry.state == plans::EntryState::done))
         continue;
       oracle_.violation(cat("plan ", id, " is done, but ", to_string(partition), " is ",
-                            to_string(entry.state), pinned ? " and pinned" : " and not pinned"));
+                            to_string(entry.state),
+                            pinned ? " and pinned: " : " and not pinned: ", entry.why));
     }
     if (back) reach_.hit("plans: there and back without faults");
     request = plans::revert_of(state, id).value();
