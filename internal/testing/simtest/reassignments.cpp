@@ -58,6 +58,17 @@ RaftIndex draw_recorded(const State& state, Rng& random) {
   return ids.empty() ? RaftIndex(0) : ids[random.below(ids.size())];
 }
 
+// Whether a disk drain is moving the partition, or has made its last move since the plan began.
+bool is_drained_last(const State& state, const TopicPartition& partition, const Assignment& row,
+                     RaftIndex plan) {
+  const metastore::MoveRecord* last = nullptr;
+  state.moves.for_each([&](const auto& move) {
+    if (move->topic == partition.topic && move->partition == partition.partition) last = move.get();
+  });
+  return last != nullptr && last->reason == placement::kDiskDraining &&
+         (last->move_id == row.move_id || last->move_id > plan);
+}
+
 Task<Result<plans::Executed>> execute(App& app, PlanRequest request) {
   return app.node().plans().execute(std::make_shared<const PlanRequest>(std::move(request)), "sim");
 }
@@ -162,8 +173,7 @@ void World::check_plan_and_revert() {
       const Assignment& row = *state.assignment(partition.topic, partition.partition);
       const bool pinned = row.pinned;
       // A drain also moves pinned replicas.
-      const metastore::MoveRecord* move = state.moves.find(metastore::move_key(row.move_id));
-      if (row.replicated() && move != nullptr && move->reason == placement::kDiskDraining) continue;
+      if (row.replicated() && is_drained_last(state, partition, row, id)) continue;
       // The balancer may already have taken a partition that the plan left unpinned.
       if (pinned == entry.placement.pin && (!pinned || entry.state == plans::EntryState::done))
         continue;
