@@ -52,6 +52,7 @@ struct Dispatcher::State {
     Nanos ended_at{0};
   };
   std::map<Incarnation, Reroute> last_reroutes;  // by topic
+  Sequence stalled_end{0};                       // of the last backlog with a stalled partition
   bool reported_any = false;                     // the last backlog report was not empty
   Event wake;
   Event idle;
@@ -109,6 +110,7 @@ std::uint64_t Dispatcher::undispatched(const std::string& topic, Incarnation inc
 }
 
 bool Dispatcher::may_repeat(Incarnation incarnation, Sequence stored) const {
+  if (stored < state_->stalled_end) return true;
   const auto last = state_->last_reroutes.find(incarnation);
   if (last == state_->last_reroutes.end()) return false;
   return stored < last->second.end || state_->env.clock.mono() < last->second.ended_at + kMirrorLag;
@@ -220,7 +222,10 @@ void Dispatcher::State::report_backlog() {
   if (any ? now < report_again : !reported_any) return;
   reported_any = any;
   report_again = now + o.backlog_interval;
-  source.set_backlog(plan->backlog(now));
+  Backlog backlog = plan->backlog(now);
+  if (std::ranges::any_of(backlog.homes, [](const auto& home) { return home.second.stalled; }))
+    stalled_end = backlog.end;
+  source.set_backlog(std::move(backlog));
 }
 
 Task<void> Dispatcher::State::send(Send next) {

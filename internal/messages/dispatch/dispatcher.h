@@ -43,8 +43,9 @@ class Dispatcher {
   // Returns an upper bound on those of one topic whose sequences are below `end`. It is 0 exactly
   // when all of them are known to be dispatched. Visits every partition with waiting records.
   std::uint64_t undispatched(const std::string& topic, Incarnation incarnation, Sequence end) const;
-  // Returns whether a crash could make this node, or a mirror, dispatch a rerouted record of the
-  // topic again. No partition would recognise it. `stored` is the source's durable checkpoint.
+  // Returns whether a crash could repeat a record of the topic in a partition that would not
+  // recognise it: one that was rerouted, or one behind a stalled partition's records, which may be
+  // rerouted then. `stored` is the source's durable checkpoint.
   bool may_repeat(Incarnation incarnation, Sequence stored) const;
   // Returns how long a small batch for a partition of this node should wait for the batches of the
   // other nodes. It is 0 unless this node sends in rounds (rounds.h).

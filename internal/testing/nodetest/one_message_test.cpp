@@ -123,12 +123,15 @@ TEST_F(OneMessage, ForcedReschedule_EndsTheLeaseWithoutCountingIt) {
 
 class LateCopy : public OneMessage {
  protected:
-  // Commits a message, and leaves a copy of it in the WAL of the last node.
-  void strand(int nodes) {
+  void begin_scripted(int nodes, std::uint32_t partitions = 1) {
     options.wrap_target = [this](dispatch::CommitTarget& inner) {
       return std::make_unique<ScriptedTarget>(inner, script);
     };
-    begin(nodes);
+    begin(nodes, partitions);
+  }
+  // Commits a message, and leaves a copy of it in the WAL of the last node.
+  void strand(int nodes) {
+    begin_scripted(nodes);
     id = accept(parent, 1)->id;
     c.sim.run_for(5s);
     script.refuse = [](const TopicPartition&) { return true; };
@@ -203,23 +206,33 @@ TEST_F(LateCopy, MirrorRepeatsItAfterARestart_IsNotDelivered) {
 }
 
 TEST_F(LateCopy, ReroutedAndThenRepeatedAfterACrash_IsNotDelivered) {
-  options.wrap_target = [this](dispatch::CommitTarget& inner) {
-    return std::make_unique<ScriptedTarget>(inner, script);
-  };
-  begin(1, 2);
-  const Topic other = create_child("other");
-  // The message of the other topic holds back the checkpoint.
+  begin_scripted(1, 2);
   script.refuse = [](const TopicPartition& to) { return to.partition == PartitionId(0); };
+  // Only the first message waits before it is rerouted.
+  accept(parent, 1);
+  c.sim.run_for(10s);
+  ASSERT_TRUE(remove({accept(parent, 1)->id}));
+  EXPECT_EQ(remembered(), 1u);
+  restart(1, false, [&] { script.refuse = nullptr; });
+  EXPECT_EQ(delivered(), "0");
+
+  ASSERT_TRUE(remove({accept(parent, 1)->id}));
+  EXPECT_EQ(remembered(), 1u) << "nothing has been rerouted since";
+}
+
+TEST_F(LateCopy, BehindAStalledTopicAndReroutedAfterACrash_IsNotDelivered) {
+  begin_scripted(1, 2);
+  const Topic other = create_child("other");
+  script.refuse = [](const TopicPartition& to) { return to.topic == "other"; };
   accept(other, 1);
   id = accept(parent, 1)->id;
   c.sim.run_for(10s);
   ASSERT_TRUE(remove({id}));
-  restart(1, false, [&] { script.refuse = nullptr; });
+  restart(1, false, [&] {
+    script.refuse = [](const TopicPartition& to) { return to.partition == PartitionId(0); };
+  });
+  c.sim.run_for(10s);
   EXPECT_EQ(delivered(), "");
-
-  ASSERT_EQ(remembered(), 1u);
-  ASSERT_TRUE(remove({accept(parent, 1)->id}));
-  EXPECT_EQ(remembered(), 1u) << "nothing has been rerouted since";
 }
 
 TEST_F(LateCopy, AnotherCopyIsNamedByItsOffset_ItStays) {
