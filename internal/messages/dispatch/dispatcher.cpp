@@ -1,5 +1,6 @@
 #include "internal/messages/dispatch/dispatcher.h"
 
+#include <algorithm>
 #include <map>
 #include <optional>
 
