@@ -32,17 +32,31 @@ Result<std::uint16_t> unused_port(Env& env) {
   return listener->local().port;
 }
 
-// Tries once, and returns 0 if the bucket exists. After a failure, it pauses before it returns.
-Task<int> create_bucket(Env& env, Settings settings) {
+// Returns the status of a call on the bucket, or 0 if the server does not respond.
+Task<int> call_bucket(Env& env, Settings settings, http::Method method) {
   const S3Target target = s3_target(settings).value();
   const Credentials credentials{settings.access_key_id, settings.secret_access_key, ""};
-  auto request =
-      signed_request({.method = http::Method::put}, target, credentials, env.clock.wall_millis());
+  auto request = signed_request({.method = method}, target, credentials, env.clock.wall_millis());
   http::Client client(env);
   Endpoint to{target.host, target.port};
   const auto response = co_await client.request(std::move(to), std::move(request),
                                                 Deadline::after(env, std::chrono::seconds(30)));
-  if (response && (response.value().status == 200 || response.value().status == 409)) co_return 0;
+  co_return response ? response.value().status : 0;
+}
+
+// Tries once to create the bucket, and returns 0 if the server is ready. After a failure, it
+// pauses before it returns. MinIO serves its root user before it has loaded its region and its
+// users. Until then, it accepts any region, and responds to an unknown key with 503.
+Task<int> prepare(Env& env, Settings settings) {
+  Settings wrong_region = settings;
+  wrong_region.region = "eu-north-1";
+  Settings wrong_key = settings;
+  wrong_key.access_key_id = "unknown-user";
+  const int created = co_await call_bucket(env, settings, http::Method::put);
+  if ((created == 200 || created == 409) &&
+      co_await call_bucket(env, wrong_region, http::Method::get) == 400 &&
+      co_await call_bucket(env, wrong_key, http::Method::get) == 403)
+    co_return 0;
   co_await sleep_for(env, std::chrono::milliseconds(50));
   co_return 1;
 }
@@ -72,7 +86,7 @@ Result<std::unique_ptr<Minio>> Minio::start() {
     NARAD_TRY(const std::uint16_t port, unused_port(env));
     NARAD_TRY(minio->launch(port));
     while (!minio->has_exited() && !deadline.passed(env)) {
-      if (runtime.run(create_bucket(env, minio->settings())) == 0) return minio;
+      if (runtime.run(prepare(env, minio->settings())) == 0) return minio;
     }
   }
   NARAD_TRY(const Bytes log, read_file(env.fs, directory + "/log", 1u << 20));

@@ -22,7 +22,8 @@ class Minio {
 
   // Returns the path in NARAD_MINIO, or an empty string.
   static std::string program();
-  // Returns once the bucket exists. The server is killed if the calling thread ends.
+  // Returns once the bucket exists, and the server refuses a wrong region and a wrong key. The
+  // server is killed if the calling thread ends.
   static Result<std::unique_ptr<Minio>> start();
 
   Minio(const Minio&) = delete;
