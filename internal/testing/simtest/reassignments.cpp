@@ -173,10 +173,10 @@ void World::check_plan_and_revert() {
       const Assignment& row = *state.assignment(partition.topic, partition.partition);
       const bool pinned = row.pinned;
       // A drain also moves pinned replicas.
-      if (row.replicated() && is_drained_last(state, partition, row, id)) continue;
+      const bool is_placed = entry.state == plans::EntryState::done ||
+                             (row.replicated() && is_drained_last(state, partition, row, id));
       // The balancer may already have taken a partition that the plan left unpinned.
-      if (pinned == entry.placement.pin && (!pinned || entry.state == plans::EntryState::done))
-        continue;
+      if (pinned == entry.placement.pin && (!pinned || is_placed)) continue;
       oracle_.violation(cat("plan ", id, " is done, but ", to_string(partition), " is ",
                             to_string(entry.state),
                             pinned ? " and pinned: " : " and not pinned: ", entry.why));
