@@ -165,7 +165,7 @@ std::string encode(const WalWaitCall& call) {
   out.string(call.topic);
   out.u64(call.incarnation.value());
   out.number(call.wait_ms);
-  if (call.asks_mirror) out.u8(1);
+  if (call.asks_for_repeats) out.u8(1);
   return out.take();
 }
 

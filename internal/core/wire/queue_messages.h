@@ -31,7 +31,7 @@ struct WalWaitCall {
   std::uint32_t wait_ms = 0;
   // Level 13. The answer then has the bit kMirrorMayRepeat if the receiver is about to dispatch
   // another node's messages again, and kWalMayRepeat if its crash could repeat its own.
-  bool asks_mirror = false;
+  bool asks_for_repeats = false;
 };
 inline constexpr std::uint64_t kMirrorMayRepeat = std::uint64_t{1} << 62U;
 inline constexpr std::uint64_t kWalMayRepeat = std::uint64_t{1} << 61U;

@@ -64,7 +64,7 @@ Task<messages::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono:
   messages::PurgeReport report;
   for (const auto& [node, answer] : answers) {
     Result<std::uint64_t> left = answer->value();
-    if (left && call.asks_mirror) {
+    if (left && call.asks_for_repeats) {
       constexpr std::uint64_t kBits = wire::kMirrorMayRepeat | wire::kWalMayRepeat;
       *repeats |= left.value() & kBits;
       left.value() &= ~kBits;

@@ -45,7 +45,7 @@ Task<Result<std::uint64_t>> WalWait::wait(wire::WalWaitCall call) {
   for (Nanos pause = kWalPollMin;; pause = std::min(2 * pause, kWalPollMax)) {
     const std::uint64_t left = dispatcher->undispatched(call.topic, call.incarnation, end);
     if (left == 0 || until.passed(env_)) {
-      if (!call.asks_mirror) co_return left;
+      if (!call.asks_for_repeats) co_return left;
       const bool wal = dispatcher->may_repeat(call.incarnation, ingress_.stored_checkpoint());
       co_return left | (wal ? wire::kWalMayRepeat : 0) |
           (mirror_may_repeat_() ? wire::kMirrorMayRepeat : 0);
