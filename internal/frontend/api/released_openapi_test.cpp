@@ -55,7 +55,7 @@ std::vector<std::string> withdrawn(std::string released, std::string current) {
 }
 
 TEST(ReleasedOpenApi, EveryParameterStatusAndField_IsStillDocumented) {
-  for (const char* release : {"0.6.0", "0.12.0", "0.13.0"}) {
+  for (const char* release : {"0.6.0", "0.12.0", "0.13.0", "0.14.0"}) {
     SCOPED_TRACE(release);
     std::ifstream file(cat("testdata/compat/openapi-", release, ".json"));
     ASSERT_TRUE(file);
