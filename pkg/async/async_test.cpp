@@ -177,6 +177,34 @@ TEST(Event, WaitFor_TellsNotificationFromTimeOut) {
   EXPECT_LE(solo.sim.now(), 5s);
 }
 
+Task<void> count_every_second(Env& env, Event& event, int& count) {
+  for (;;) {
+    co_await sleep_for(env, 1s);
+    ++count;
+    event.notify_all();
+  }
+}
+
+Task<void> waits_until(Env& env) {
+  Event event(env);
+  TaskGroup group(env);
+  int count = 0;
+  const Nanos began = env.clock.mono();
+  const auto seconds = [&] { return (env.clock.mono() - began) / 1s; };
+  group.spawn("count", count_every_second(env, event, count));
+  EXPECT_TRUE(co_await event.wait_until(Deadline::after(env, 0s), [&] { return count == 0; }));
+  EXPECT_TRUE(co_await event.wait_until(Deadline::after(env, 1h), [&] { return count == 3; }));
+  EXPECT_EQ(seconds(), 3);
+  EXPECT_FALSE(co_await event.wait_until(Deadline::after(env, 2500ms), [] { return false; }));
+  EXPECT_EQ(seconds(), 5);
+  co_await group.stop();
+}
+
+TEST(Event, WaitUntil_EndsWhenItsConditionHoldsOrAtItsDeadline) {
+  Solo solo;
+  solo.run(waits_until);
+}
+
 Task<void> notify_at_once(Env& env) {
   Event event(env);
   TaskGroup group(env);

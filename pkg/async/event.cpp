@@ -85,6 +85,14 @@ Task<bool> Event::wait_for(Nanos delay) {
   co_return true;
 }
 
+Task<bool> Event::wait_until(Deadline deadline, std::function<bool()> condition) {
+  while (!condition()) {
+    if (deadline.passed(env_)) co_return false;
+    (void)co_await wait_for(deadline.left(env_));
+  }
+  co_return true;
+}
+
 Mutex::~Mutex() {
   for (auto ticket : tickets_) env_.parking.unpark(ticket, asio::error::operation_aborted);
 }

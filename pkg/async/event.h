@@ -5,8 +5,10 @@
 // Both are used on a single loop, and suspend coroutines without blocking the thread. Destroying
 // either one wakes its waiters with operation_aborted.
 #include <deque>
+#include <functional>
 #include <vector>
 
+#include "pkg/async/deadline.h"
 #include "pkg/async/task.h"
 
 namespace narad {
@@ -23,6 +25,10 @@ class Event {
   Task<void> wait();
   // Returns true if the event is notified during the wait, or false once `delay` has passed.
   Task<bool> wait_for(Nanos delay);
+  // Returns true as soon as `condition` holds, or false once the deadline has passed. The condition
+  // is tested first, after each notification, and at the deadline. The call allocates, so keep it
+  // off the path of every message.
+  Task<bool> wait_until(Deadline deadline, std::function<bool()> condition);
   std::size_t waiters() const;
 
  private:

@@ -1,29 +1,12 @@
 #pragma once
-// Deadlines and timeouts for tasks. Pass one Deadline down through the layers of a call, so that
-// each layer does not start a new timeout.
+// Timeouts for tasks.
 #include <memory>
 #include <optional>
 
+#include "pkg/async/deadline.h"
 #include "pkg/async/task.h"
 
 namespace narad {
-
-// A point in time on the monotonic clock of one Env.
-class Deadline {
- public:
-  // A delay too large to represent means never.
-  static Deadline after(Env& env, Nanos delay) {
-    const Nanos now = env.clock.mono();
-    return Deadline(delay > Nanos::max() - now ? Nanos::max() : now + delay);
-  }
-  Nanos left(Env& env) const { return at_ - env.clock.mono(); }
-  bool passed(Env& env) const { return left(env) <= Nanos(0); }
-  Nanos at() const { return at_; }
-
- private:
-  explicit Deadline(Nanos at) : at_(at) {}
-  Nanos at_;
-};
 
 // Runs both tasks. Returns true if `task` finishes, or false if `other` finishes first. The slower
 // one is cancelled and awaited. An exception from either is rethrown without waiting for the other

@@ -85,11 +85,10 @@ Task<void> Heartbeater::run() {
     // A new leader's first response may lack the clocks of the other members.
     if (clock_ != nullptr && answered && last_->term != term)
       pause = std::min(pause, options_.retry);
-    const Deadline next = Deadline::after(env_, pause);
-    while (!next.passed(env_) && consensus_.leader_node() == leader && !hold_changed() && !due_ &&
-           consensus_.view()->feature_level == level) {
-      (void)co_await consensus_.changed().wait_for(next.left(env_));
-    }
+    (void)co_await consensus_.changed().wait_until(Deadline::after(env_, pause), [&] {
+      return consensus_.leader_node() != leader || hold_changed() || due_ ||
+             consensus_.view()->feature_level != level;
+    });
   }
 }
 

@@ -211,10 +211,8 @@ Task<void> Metastore::Impl::write_loop() {
     if (idle) {
       co_await work.wait();
       // Gather more entries into the transaction, unless a caller is waiting for durability.
-      const Deadline gathered = Deadline::after(env, kWriteBehind);
-      while (!stop_writer && durable_wanted <= durable && !gathered.passed(env)) {
-        (void)co_await work.wait_for(gathered.left(env));
-      }
+      (void)co_await work.wait_until(Deadline::after(env, kWriteBehind),
+                                     [&] { return stop_writer || durable_wanted > durable; });
       continue;
     }
     const Result<void> done = co_await write_once();
@@ -559,9 +557,8 @@ Task<void> Metastore::close() {
   impl.leadership.notify_all();
   impl.wrote.notify_all();
   const Deadline close_deadline = Deadline::after(impl.env, impl.options.raft.tick * kCloseTicks);
-  while (!impl.waiting.empty() && !impl.dead && !close_deadline.passed(impl.env)) {
-    (void)co_await impl.proposal_resolved.wait_for(close_deadline.left(impl.env));
-  }
+  (void)co_await impl.proposal_resolved.wait_until(
+      close_deadline, [&] { return impl.waiting.empty() || impl.dead; });
   co_await impl.raft->stop();
   impl.stop_writer = true;
   impl.work.notify_all();

@@ -33,9 +33,7 @@ class AskAll {
     for (const std::string& node : nodes) {
       tasks_.spawn("ask a node", ask_one(this, node, deadline, round));
     }
-    while (round->open > 0 && !end.passed(env_)) {
-      (void)co_await round->changed.wait_for(end.left(env_));
-    }
+    (void)co_await round->changed.wait_until(end, [&] { return round->open == 0; });
     Answers answers = std::move(round->answers);
     for (const std::string& node : nodes) {
       answers.try_emplace(node, Error(Errc::unreachable, cat("node ", node, " did not answer in ",

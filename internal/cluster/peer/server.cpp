@@ -439,9 +439,7 @@ Task<void> Server::stop(Nanos grace) {
   const auto until = Deadline::after(state->env, grace);
   for (const auto& session : state->sessions) session->drain();
   if (state->http) co_await state->http->stop(grace);
-  while (!state->sessions.empty() && !until.passed(state->env)) {
-    (void)co_await state->session_ended.wait_for(until.left(state->env));
-  }
+  (void)co_await state->session_ended.wait_until(until, [&] { return state->sessions.empty(); });
   co_await state->calls.stop();
 }
 

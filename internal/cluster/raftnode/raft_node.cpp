@@ -759,9 +759,7 @@ Task<Result<void>> RaftNode::change(raft::ConfigurationChange change, Nanos dead
   auto waiter = std::make_shared<Waiter<Result<void>>>(impl.env);
   impl.changes.emplace(id, waiter);
   impl.wake.notify_all();
-  while (!waiter->answer && !until.passed(impl.env)) {
-    (void)co_await waiter->answered.wait_for(until.left(impl.env));
-  }
+  (void)co_await waiter->answered.wait_until(until, [&] { return waiter->answer.has_value(); });
   if (waiter->answer) co_return *waiter->answer;
   impl.changes.erase(id);
   co_return Error(

@@ -70,9 +70,9 @@ Task<Result<void>> TopicLimits::admit(metastore::TopicRowPtr topic, Nanos interv
   // A steady flow into a topic that has room never waits.
   if (figures->asked_at &&
       (figures->outdated || messages::limit_reached(topic->topic, figures->total))) {
-    const Nanos until = *figures->asked_at + kFiguresWait;
-    while (figures->unanswered > 0 && env_.clock.mono() < until)
-      (void)co_await figures->answered.wait_for(until - env_.clock.mono());
+    const Nanos left = *figures->asked_at + kFiguresWait - env_.clock.mono();
+    (void)co_await figures->answered.wait_until(Deadline::after(env_, left),
+                                                [&] { return figures->unanswered == 0; });
   }
   const auto limit = messages::limit_reached(topic->topic, figures->total);
   if (limit) co_return topic_full(topic->topic, *limit);

@@ -182,9 +182,8 @@ Task<void> Broker::run_call(std::string owner, ConsumeRequest request,
 }
 
 Task<void> Broker::await_overdue(const std::string& owner, Nanos limit) {
-  const Deadline until = Deadline::after(env_, limit);
-  while (overdue_.contains(owner) && !until.passed(env_))
-    (void)co_await overdue_ended_.wait_for(until.left(env_));
+  (void)co_await overdue_ended_.wait_until(Deadline::after(env_, limit),
+                                           [&] { return !overdue_.contains(owner); });
 }
 
 }  // namespace narad::broker

@@ -30,9 +30,8 @@ Revoker::Revoker(Env& env, std::string node_id, metastore::Proposer& metastore, 
 Task<void> Revoker::stop() {
   const Deadline deadline = Deadline::after(env_, kRevocationsAtStop);
   const auto is_unconfirmed = [](const auto& topic) { return topic.second.awaits_owners(); };
-  while (!tasks_.stopping() && std::ranges::any_of(topics_, is_unconfirmed) &&
-         !deadline.passed(env_))
-    (void)co_await changed_.wait_for(deadline.left(env_));
+  (void)co_await changed_.wait_until(
+      deadline, [&] { return tasks_.stopping() || std::ranges::none_of(topics_, is_unconfirmed); });
   local_.on_stranded({});
   co_await tasks_.stop();
 }
@@ -82,8 +81,8 @@ Task<Result<void>> Revoker::wait_for(std::string topic, Incarnation incarnation,
 }
 
 Task<Result<void>> Revoker::until_confirmed(TopicId topic, std::string node, Deadline deadline) {
-  while (awaits(topic.first, topic.second, node) && !deadline.passed(env_))
-    (void)co_await changed_.wait_for(deadline.left(env_));
+  (void)co_await changed_.wait_until(deadline,
+                                     [&] { return !awaits(topic.first, topic.second, node); });
   co_return ok();
 }
 

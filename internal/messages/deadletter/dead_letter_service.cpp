@@ -57,8 +57,8 @@ Service::Service(Env& env, std::string node_id, Uses uses, const TargetWrapper& 
 
 Task<void> Service::stop() {
   if (!std::exchange(stopping_, true)) local_.on_exhausted({});
-  const Deadline end = Deadline::after(env_, kStopGrace);
-  while (attempts_ > 0 && !end.passed(env_)) (void)co_await wake_.wait_for(end.left(env_));
+  (void)co_await wake_.wait_until(Deadline::after(env_, kStopGrace),
+                                  [&] { return attempts_ == 0; });
   co_await tasks_.stop();
   attempts_ = 0;
 }

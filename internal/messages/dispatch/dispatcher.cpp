@@ -78,9 +78,7 @@ Task<void> Dispatcher::stop() {
   self.stopping = true;
   self.poke();
   const Deadline deadline = Deadline::after(self.env, self.o.stop_grace);
-  while (self.sending > 0 && !deadline.passed(self.env)) {
-    co_await self.idle.wait_for(deadline.left(self.env));
-  }
+  (void)co_await self.idle.wait_until(deadline, [&] { return self.sending == 0; });
   co_await self.tasks.stop();
   if (self.plan) self.source.advance_checkpoint(self.plan->checkpoint());
 }

@@ -38,9 +38,7 @@ Task<void> Engine::stop() {
   stopping_ = true;
   for (const auto& [id, cursor] : cursors_) cursor->stop();
   const Deadline end = Deadline::after(shared_.env, kStopGrace);
-  while (!cursors_.empty() && !end.passed(shared_.env)) {
-    (void)co_await cursor_ended_.wait_for(end.left(shared_.env));
-  }
+  (void)co_await cursor_ended_.wait_until(end, [&] { return cursors_.empty(); });
   co_await shared_.tasks.stop();
   co_await shared_.barriers.stop();
   cursors_.clear();

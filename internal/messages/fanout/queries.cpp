@@ -160,10 +160,9 @@ Task<Result<wire::FanoutReport>> Queries::answer(Kind kind, wire::FanoutQuery qu
   // A cursor of an earlier attachment must not copy the records past the watermark that is reported
   // here: the new attachment may delay them.
   const Deadline end = Deadline::after(env_, deadline_of(kind));
-  while (metastore_.view()->applied < query.applied) {
-    if (end.passed(env_)) co_return Error(Errc::unavailable, "its metadata is behind");
-    (void)co_await metastore_.changed().wait_for(end.left(env_));
-  }
+  const auto has_applied = [&] { return metastore_.view()->applied >= query.applied; };
+  if (!co_await metastore_.changed().wait_until(end, has_applied))
+    co_return Error(Errc::unavailable, "its metadata is behind");
   const metastore::TopicRowPtr topic = metastore_.view()->topics.get(query.topic);
   if (!topic || topic->topic.incarnation != query.incarnation) {
     co_return Error(Errc::not_found, "the topic was deleted");

@@ -161,9 +161,8 @@ Task<void> Freer::free_now(std::vector<wire::FreeRequest> requests, std::string 
     }
     start_visit(request.partition, asked.emplace_back(entry));
   }
-  const Deadline until = Deadline::after(env_, kRequestWait);
-  while (std::ranges::any_of(asked, &Entry::busy) && !until.passed(env_))
-    (void)co_await visit_ended_.wait_for(until.left(env_));
+  (void)co_await visit_ended_.wait_until(Deadline::after(env_, kRequestWait),
+                                         [&] { return std::ranges::none_of(asked, &Entry::busy); });
 }
 
 // Takes the waiting visits one after another. Several of these run at once.

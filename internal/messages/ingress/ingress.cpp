@@ -907,9 +907,8 @@ bool Ingress::is_open() const { return impl_->was_opened; }
 
 Task<void> Ingress::wait_while_refusing(Nanos limit) {
   auto self = impl_;
-  const Deadline until = Deadline::after(self->env, limit);
-  while (stats().state == State::refusing && !until.passed(self->env))
-    (void)co_await self->relieved.wait_for(until.left(self->env));
+  (void)co_await self->relieved.wait_until(Deadline::after(self->env, limit),
+                                           [&] { return stats().state != State::refusing; });
 }
 
 DispatchedRecords Ingress::dispatched() const {

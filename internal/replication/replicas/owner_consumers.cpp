@@ -36,8 +36,8 @@ Task<bool> Owner::capture_now(Deadline deadline) {
   const delivery::StateChanges wanted = capture_.changes();
   ++awaiting_capture_;
   capture_due_.notify_all();
-  while (!stopped_ && !capture_.includes(wanted) && !deadline.passed(context_.env))
-    (void)co_await progress_.wait_for(deadline.left(context_.env));
+  (void)co_await progress_.wait_until(deadline,
+                                      [&] { return stopped_ || capture_.includes(wanted); });
   --awaiting_capture_;
   co_return capture_.includes(wanted);
 }
@@ -50,12 +50,11 @@ Task<Result<void>> Owner::share_consumers(Nanos timeout) {
   const std::uint64_t version = core_.consumers_version();
   core_.demand_storage(version);
   news_.notify_all();
-  while (captured && !stopped_ && !deadline.passed(context_.env)) {
-    if (const Row row = current();
-        row && core_.leads(*row) && core_.consumers_stored(*row, version))
-      co_return ok();
-    (void)co_await progress_.wait_for(deadline.left(context_.env));
-  }
+  const auto has_ended = [&] {
+    const Row row = current();
+    return stopped_ || (row && core_.leads(*row) && core_.consumers_stored(*row, version));
+  };
+  if (captured && co_await progress_.wait_until(deadline, has_ended) && !stopped_) co_return ok();
   co_return Error(Errc::unavailable,
                   cat("the in-sync replicas of ", to_string(id_), " have not stored its acks",
                       core_.refusal().empty() ? "" : ": ", core_.refusal()));
@@ -67,8 +66,7 @@ Task<void> Owner::flush(Deadline deadline) {
   core_.demand_storage(core_.consumers_version());
   news_.notify_all();
   if (leases_.is_awaited()) (void)co_await leases_.commit(deadline);
-  while (!stopped_ && busy() && !deadline.passed(context_.env))
-    (void)co_await progress_.wait_for(deadline.left(context_.env));
+  (void)co_await progress_.wait_until(deadline, [&] { return stopped_ || !busy(); });
 }
 
 // ---- merging -----------------------------------------------------------------------------------

@@ -142,11 +142,8 @@ Task<Result<void>> Owner::switch_to(DiskCopy& copy) {
     return row && is_quiet(*row) && log_->hwm() == log_->view()->hwm;
   };
   const Deadline deadline = Deadline::after(context_.env, context_.options.silence);
-  while (!all_committed(current())) {
-    if (deadline.passed(context_.env))
-      co_return Error(Errc::unavailable, "its last records are not committed yet");
-    (void)co_await progress_.wait_for(deadline.left(context_.env));
-  }
+  if (!co_await progress_.wait_until(deadline, [&] { return all_committed(current()); }))
+    co_return Error(Errc::unavailable, "its last records are not committed yet");
   NARAD_CO_TRY(co_await copy_log(copy, false));
   const std::optional<seglog::Position> copied = copy.end(*log_->view());
   if (!copied) co_return Error(Errc::gone, "retention has removed the segment");

@@ -262,12 +262,11 @@ Task<bool> Service::open_each(std::shared_ptr<std::vector<Lagging>> partitions) 
     partitions->pop_back();
     const auto pin =
         co_await context_.partitions.open(next.id, next.incarnation, storage::OpenFor::read);
-    const Deadline deadline = Deadline::after(context_.env, kPlaceKept);
-    while (pin && !deadline.passed(context_.env)) {
+    if (!pin) continue;
+    (void)co_await context_.changed.wait_until(Deadline::after(context_.env, kPlaceKept), [&] {
       const Row row = context_.row(next.id, next.incarnation);
-      if (!row || row->owner_node != context_.node_id || row->is_in_sync(next.follower)) break;
-      (void)co_await context_.changed.wait_for(deadline.left(context_.env));
-    }
+      return !row || row->owner_node != context_.node_id || row->is_in_sync(next.follower);
+    });
   }
   co_return true;
 }

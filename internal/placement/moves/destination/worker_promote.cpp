@@ -16,9 +16,7 @@ Task<Result<wire::Promotion>> Worker::promote_as_it_is(wire::PromoteRequest requ
   const Deadline until = Deadline::after(env_, kPromoteDeadline);
   survey_wanted_ = true;
   poke();
-  while (survey_wanted_ && !machine_.ended() && !until.passed(env_)) {
-    (void)co_await progressed_.wait_for(until.left(env_));
-  }
+  (void)co_await progressed_.wait_until(until, [&] { return !survey_wanted_ || machine_.ended(); });
   const bool answered = !survey_wanted_;
   const Result<transfer::PartialCopy> surveyed = surveyed_;
   NARAD_CO_TRY(const Nanos silent, co_await source_silence());
@@ -71,7 +69,7 @@ Task<wire::Promotion> Worker::await_promotion(wire::Promotion plan, Deadline unt
   const auto pending = [this] {
     return !machine_.ended() && (machine_.loss_accepted() || machine_.installed());
   };
-  while (pending() && !until.passed(env_)) (void)co_await progressed_.wait_for(until.left(env_));
+  (void)co_await progressed_.wait_until(until, [&] { return !pending(); });
   if (machine_.flipped() || pending()) {
     plan.outcome =
         machine_.flipped() ? wire::PromoteOutcome::promoted : wire::PromoteOutcome::promoting;

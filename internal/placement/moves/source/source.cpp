@@ -369,10 +369,8 @@ bool Source::Impl::knows(const MoveRef& move) const {
 
 // The destination may apply the start of a move before this node does.
 Task<void> Source::Impl::wait_for_move(RaftIndex move) {
-  const Deadline end = Deadline::after(env, kWaitForMove);
-  while (metastore.view()->applied < move && !end.passed(env)) {
-    (void)co_await metastore.changed().wait_for(end.left(env));
-  }
+  (void)co_await metastore.changed().wait_until(Deadline::after(env, kWaitForMove),
+                                                [&] { return metastore.view()->applied >= move; });
 }
 
 // Like owned(), and `move` must be the partition's current move. So whenever a destination is

@@ -281,8 +281,8 @@ Task<Result<KeyList>> FairSelector::list_keys(std::uint32_t most, KeyOrder order
                                               Deadline deadline) {
   want_keys();
   const Deadline scanned = Deadline::after(state_.env, deadline.left(state_.env) / 2);
-  while (is_scanning_ && !scan_failure_ && !scanned.passed(state_.env) && !state_.closing)
-    (void)co_await scan_advanced_.wait_for(scanned.left(state_.env));
+  (void)co_await scan_advanced_.wait_until(
+      scanned, [&] { return !is_scanning_ || scan_failure_ || state_.closing; });
   catch_up();
   KeyList out{.keys = {}, .unread = unscanned()};
   if (!keys_) {
