@@ -257,7 +257,7 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.log = options.log;
   partition_options.log.padding.total_bytes = config.storage.padding_bytes;
   partition_options.clock = clock.get();
-  partition_options.awaits_time = [this] { return awaits_time(); };
+  partition_options.await_time = [this](Deadline until) { return await_time(until); };
   if (config.storage.codec == "zstd") {
     partition_options.log.compression = {seglog::Codec::zstd, compression_level_of(config.storage)};
   }
@@ -685,6 +685,7 @@ Task<void> Node::Impl::become_member() {
   co_await check_disks();
   if (awaits_time()) co_await plane->membership().heartbeats().wait_for_time();
   become_ready();
+  if (plane) plane->membership().heartbeats().changed().notify_all();  // see await_time()
 }
 
 // Compares the disks with the metadata, once that has caught up. No topic may be created here

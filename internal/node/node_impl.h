@@ -120,6 +120,7 @@ struct Node::Impl {
 
   api::Readiness readiness() const;
   bool awaits_time();
+  Task<bool> await_time(Deadline until);
   std::optional<UnixMillis> confirmed_time();
   bool metadata_is_stale() const { return plane && !metastore->caught_up(); }
   bool replaced() const { return broker && plane && plane->membership().heartbeats().replaced(); }

@@ -30,6 +30,14 @@ bool Node::Impl::awaits_time() {
   return view->members.size() > 1 && view->feature_level >= kClientsFeatureLevel;
 }
 
+// A heartbeat's response confirms the time. Otherwise the wait ends when the node becomes ready,
+// which notifies the same event.
+Task<bool> Node::Impl::await_time(Deadline until) {
+  if (!awaits_time()) co_return true;
+  Event& changed = plane->membership().heartbeats().changed();
+  co_return co_await changed.wait_until(until, [this] { return !awaits_time(); });
+}
+
 // Returns the node's time, unless it may differ from that of the other members.
 std::optional<UnixMillis> Node::Impl::confirmed_time() {
   if (plane && !envs.clock().is_confirmed() && metastore->view()->members.size() != 1)

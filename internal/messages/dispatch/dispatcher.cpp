@@ -18,7 +18,7 @@ constexpr Nanos kMirrorLag = std::chrono::seconds(3);
 
 struct Dispatcher::State {
   State(Env& e, Options options, RecordSource& s, CommitTarget& t)
-      : env(e), o(options), source(s), target(t), wake(e), idle(e), tasks(e) {}
+      : env(e), o(options), source(s), target(t), wake(e), idle(e), acted(e), tasks(e) {}
 
   Task<void> run();
   Task<void> watch_source();
@@ -57,6 +57,7 @@ struct Dispatcher::State {
   bool reported_any = false;                     // the last backlog report was not empty
   Event wake;
   Event idle;
+  Event acted;
   TaskGroup tasks;  // last: its destructor asserts that no task is left
 };
 
@@ -114,6 +115,8 @@ bool Dispatcher::may_repeat(Incarnation incarnation, Sequence stored) const {
   if (last == state_->last_reroutes.end()) return false;
   return stored < last->second.end || state_->env.clock.mono() < last->second.ended_at + kMirrorLag;
 }
+
+Event& Dispatcher::progressed() const { return state_->acted; }
 
 Nanos Dispatcher::commit_delay() const {
   return state_->plan ? state_->plan->rounds().until_step(state_->env.clock.mono()) : Nanos(0);
@@ -211,6 +214,7 @@ void Dispatcher::State::act() {
   }
   source.advance_checkpoint(plan->checkpoint());
   report_backlog();
+  acted.notify_all();
 }
 
 // Needs no timer: while records wait, a retry or a finished call triggers act(). An empty backlog

@@ -12,6 +12,7 @@
 #include "internal/messages/dispatch/plan.h"
 #include "internal/messages/dispatch/source.h"
 #include "internal/messages/dispatch/target.h"
+#include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::dispatch {
@@ -38,6 +39,8 @@ class Dispatcher {
   Task<void> stop();
 
   PlanStats stats() const;
+  // Notified after records may have been dispatched.
+  Event& progressed() const;
   // Returns the number of durable records not known to be dispatched. REQUIRES: the source is open.
   std::uint64_t undispatched() const;
   // Returns an upper bound on those of one topic whose sequences are below `end`. It is 0 exactly

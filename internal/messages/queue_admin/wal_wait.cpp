@@ -10,9 +10,6 @@
 namespace narad::queue_admin {
 namespace {
 
-constexpr Nanos kWalPollMin = std::chrono::milliseconds(1);
-constexpr Nanos kWalPollMax = std::chrono::milliseconds(100);
-
 Task<http::Response> serve_wal_wait(WalWait* wal, http::Request request) {
   auto call = wire::decode_wal_wait(request.body);
   if (!call) co_return http::json_response(400, wire::encode_error(call.error()));
@@ -42,16 +39,15 @@ Task<Result<std::uint64_t>> WalWait::wait(wire::WalWaitCall call) {
   }
   const Sequence end = ingress_.durable_end();
   const Deadline until = Deadline::after(env_, std::chrono::milliseconds(call.wait_ms));
-  for (Nanos pause = kWalPollMin;; pause = std::min(2 * pause, kWalPollMax)) {
-    const std::uint64_t left = dispatcher->undispatched(call.topic, call.incarnation, end);
-    if (left == 0 || until.passed(env_)) {
-      if (!call.asks_for_repeats) co_return left;
-      const bool wal = dispatcher->may_repeat(call.incarnation, ingress_.stored_checkpoint());
-      co_return left | (wal ? wire::kWalMayRepeat : 0) |
-          (mirror_may_repeat_() ? wire::kMirrorMayRepeat : 0);
-    }
-    co_await sleep_for(env_, pause);
-  }
+  std::uint64_t left = 0;
+  (void)co_await dispatcher->progressed().wait_until(until, [&] {
+    left = dispatcher->undispatched(call.topic, call.incarnation, end);
+    return left == 0;
+  });
+  if (!call.asks_for_repeats) co_return left;
+  const bool wal = dispatcher->may_repeat(call.incarnation, ingress_.stored_checkpoint());
+  co_return left | (wal ? wire::kWalMayRepeat : 0) |
+      (mirror_may_repeat_() ? wire::kMirrorMayRepeat : 0);
 }
 
 }  // namespace narad::queue_admin

@@ -76,7 +76,8 @@ struct DeliveryConfig {
   std::function<bool()> stores_all_leases;
   // Returns false while the node is starting or stopping, and takes no settlements. Empty: never.
   std::function<bool()> is_in_service;
-  Backoff backoff;                              // until set_retry_rules() is called
+  Event* service_began = nullptr;  // notified when that may have become true; required with it
+  Backoff backoff;                 // until set_retry_rules() is called
   std::shared_ptr<PaddingBudget> padding;       // for the journal of leases; may be null
   std::shared_ptr<MemoryBudget> fair_memory;    // null: no limit
   std::shared_ptr<MemoryBudget> reason_memory;  // for the reasons of nacks; likewise

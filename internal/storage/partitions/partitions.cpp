@@ -268,12 +268,9 @@ Task<Result<Pin>> Partitions::open(TopicPartition id, Incarnation incarnation, O
                     cat("partition ", to_string(id),
                         " cannot be used for the first time: the metastore has no leader"));
   }
-  for (const Deadline until = Deadline::after(env_, std::chrono::seconds(1));
-       !following && options_.awaits_time && options_.awaits_time();) {
-    if (until.passed(env_))
-      co_return Error(Errc::unavailable, "this node has not yet compared its clock with another");
-    co_await sleep_for(env_, std::chrono::milliseconds(20));
-  }
+  if (!following && options_.await_time &&
+      !co_await options_.await_time(Deadline::after(env_, std::chrono::seconds(1))))
+    co_return Error(Errc::unavailable, "this node has not yet compared its clock with another");
   Task<Result<Pin>> opening = open_now_or_wait(std::move(id), incarnation, purpose);
   co_return co_await shield_.run("open partition", std::move(opening));
 }
@@ -639,6 +636,7 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   config.is_in_service = [this, id, incarnation = row.incarnation] {
     return in_service_ && (!options_.is_confirmed || options_.is_confirmed(id, incarnation));
   };
+  config.service_began = &confirmed_;
   return config;
 }
 

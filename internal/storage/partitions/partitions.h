@@ -128,10 +128,11 @@ struct PartitionsOptions {
   // Returns PartitionOptions::remote for the log that the applied state names. May be empty.
   std::function<std::shared_ptr<RemoteRecords>(const TopicPartition&)> remote;
   ClockGuard* clock = nullptr;  // PartitionOptions::clock
-  // Whether the node's time may still jump to the cluster's. An owner's open waits for that,
-  // because it turns stored times into waits. May be empty.
-  std::function<bool()> awaits_time;
-  // Whether this process has confirmed the ownership with the leader. Empty: it has.
+  // Waits while the node's time may still jump to the cluster's, and returns false if the deadline
+  // passes first. An owner's open calls it, because it turns stored times into waits. May be empty.
+  std::function<Task<bool>(Deadline)> await_time;
+  // Whether this process has confirmed the ownership with the leader. Empty: it has. Call
+  // Partitions::note_confirmed() when it has.
   std::function<bool(const TopicPartition&, Incarnation)> is_confirmed;
   // PartitionOptions::segment_is_old for that partition. May be empty.
   std::function<bool(const TopicPartition&, UnixMillis active_since)> segment_is_old;
@@ -316,6 +317,8 @@ class Partitions {
   // Closes idle partitions, least recently used first, until `wanted` more can be opened. Returns
   // false if too few are idle.
   Task<bool> close_idle_to_fit(std::size_t wanted);
+  // Lets leases expire again in the partitions for which `is_confirmed` now holds.
+  void note_confirmed() { confirmed_.notify_all(); }
   // Lets no lease expire from now on, because the node is about to refuse its clients.
   void leave_service();
   Task<void> close_all();
@@ -437,6 +440,7 @@ class Partitions {
   std::map<TopicPartition, Assignment> missing_;
   bool closing_ = false;
   bool in_service_ = true;
+  Event confirmed_{env_};
   std::function<void(const TopicPartition&)> on_exhausted_;
   Shield shield_;
 };

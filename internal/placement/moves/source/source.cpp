@@ -231,6 +231,7 @@ Task<void> Source::Impl::become_known() {
 // Runs from the start, so that a partition is unfrozen even if it is never used again.
 Task<void> Source::Impl::follow() {
   co_await become_known();
+  partitions->note_confirmed();
   left_a_copy = true;
   moved = true;  // what was opened before may live elsewhere
   moved_away.notify_all();

@@ -51,6 +51,8 @@ class SourcePartitions {
   virtual Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) = 0;
   // Wakes the topic's long polls, because leases are granted again or the owner changed.
   virtual void wake(const TopicPartition& partition) = 0;
+  // Called once, when this process has learned from the leader which partitions it owns.
+  virtual void note_confirmed() = 0;
   // Closes the open partitions that the applied state assigns elsewhere.
   virtual Task<void> close_elsewhere() = 0;
 };

@@ -8,8 +8,6 @@
 namespace narad::delivery {
 namespace {
 
-constexpr Nanos kServicePoll = std::chrono::milliseconds(250);
-
 std::uint64_t whole_millis(Nanos time) {
   return static_cast<std::uint64_t>(
       std::chrono::ceil<std::chrono::milliseconds>(std::max(time, Nanos(0))).count());
@@ -288,7 +286,7 @@ bool StoredLeases::is_in_service() const {
 }
 
 Task<void> StoredLeases::await_service() {
-  while (!is_in_service()) co_await sleep_for(state_.env, kServicePoll);
+  while (!is_in_service()) co_await state_.config.service_began->wait();
   update_expiry();
 }
 

@@ -213,7 +213,9 @@ TEST_F(LastingLeases, ForcedReschedule_CannotBeUndoneByALateExtend) {
 
 TEST_F(LastingLeases, OutOfService_NoLeaseExpires) {
   bool serves = true;
+  Event began(world.env);
   config.is_in_service = [&serves] { return serves; };
+  config.service_began = &began;
   begin(1);
   const Lease held = one();
   serves = false;
@@ -222,6 +224,7 @@ TEST_F(LastingLeases, OutOfService_NoLeaseExpires) {
   restart();
   world.advance(1h);
   serves = true;
+  began.notify_all();
   world.advance(4s);
   EXPECT_EQ(delivery->extend(held, 1s), SettleStatus::done);
   world.advance(2s);
