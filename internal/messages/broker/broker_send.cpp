@@ -74,12 +74,9 @@ Task<Result<void>> Broker::find_room(std::string topic, std::uint64_t bytes) {
     if (!measured->space) (void)co_await measured->ended.wait_for(kMeasurePatience);
     // The messages may not need this disk, and other checks notice if it fails.
     if (!measured->space) co_return ok();
-    const auto [total, available] = std::pair(measured->space->total, measured->space->available);
-    if (space_.admit(bytes, env_.clock.mono(), {total, available})) co_return ok();
-    const Error refusal(
-        Errc::unavailable,
-        cat("the disk of ", directory, " is nearly full: ", format_bytes(available), " left of ",
-            format_bytes(total), ", and the last ", kKeptFreePercent, " % are kept free"));
+    const DiskRoom disk{measured->space->total, measured->space->available};
+    if (space_.admit(bytes, env_.clock.mono(), disk)) co_return ok();
+    const Error refusal = disk.refusal(directory);
     if (!make_room_ || until.passed(env_)) co_return refusal;
     auto making = make_room_(topic, refusal);
     const auto made = co_await with_timeout(env_, until.left(env_), std::move(making));

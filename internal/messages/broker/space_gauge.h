@@ -17,16 +17,11 @@ class SpaceGauge {
     allowance_ -= bytes;
     return true;
   }
-  struct Measured {
-    std::uint64_t total = 0;
-    std::uint64_t available = 0;
-  };
   // Whether they are accepted, given a new measurement.
-  bool admit(std::uint64_t bytes, std::chrono::nanoseconds now, Measured disk) {
-    const std::uint64_t needed = kept_free_bytes(disk.total) + bytes;
-    allowance_ = (disk.available - std::min(disk.available, needed)) / kShare;
+  bool admit(std::uint64_t bytes, std::chrono::nanoseconds now, DiskRoom disk) {
+    allowance_ = (disk.spare() - std::min(disk.spare(), bytes)) / kShare;
     valid_until_ = now + std::chrono::seconds(1);
-    return disk.available >= needed;
+    return disk.admits(bytes);
   }
 
  private:

@@ -268,7 +268,7 @@ std::uint64_t shortfall(std::uint64_t total, std::uint64_t available) {
 
 bool is_refusing(std::uint64_t total, std::uint64_t available) {
   constexpr std::uint64_t kWriteBytesMax = 32U << 20U;
-  return available < kept_free_bytes(total) + std::min(kWriteBytesMax, total / 5);
+  return !DiskRoom{total, available}.admits(std::min(kWriteBytesMax, total / 5));
 }
 
 }  // namespace narad::freeing

@@ -172,8 +172,7 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
     found.volume = stat.volume;
     if (const auto space = fs.space(directory)) {
       found.available = space.value().available;
-      found.spare =
-          found.available - std::min(found.available, kept_free_bytes(space.value().total));
+      found.spare = DiskRoom{space.value().total, found.available}.spare();
     }
     return found;
   };

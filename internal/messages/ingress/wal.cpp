@@ -88,14 +88,9 @@ Result<void> WalWriter::preallocate(std::uint64_t end) {
   const std::uint64_t step = std::max<std::uint64_t>(options_.preallocate_bytes, 1);
   const std::uint64_t size = (end + step - 1) / step * step;
   NARAD_TRY(DiskSpace space, fs_.space(options_.directory));
-  const std::uint64_t keep_free = space.total / 100 * options_.min_free_percent;
-  free_bytes_ = space.available - std::min(space.available, keep_free);
-  if (space.available < keep_free + (size - allocated_)) {
-    return Error(Errc::unavailable, cat("the disk of ", options_.directory,
-                                        " is nearly full: ", format_bytes(space.available),
-                                        " left of ", format_bytes(space.total), ", and the last ",
-                                        options_.min_free_percent, " % are kept free"));
-  }
+  const DiskRoom disk{space.total, space.available, options_.min_free_percent};
+  free_bytes_ = disk.spare();
+  if (!disk.admits(size - allocated_)) return disk.refusal(options_.directory);
   if (auto r = file_->allocate(size); !r) return with_final_name(r.error(), path_);
   if (end - end_ <= kSmallWrite) fill_with_zeros(*file_, allocated_, size);
   allocated_ = size;

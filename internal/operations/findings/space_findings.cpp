@@ -61,7 +61,7 @@ bool check_filling(const DiskLoad& load, Collector& out) {
   if (load.sum.finished_bytes > 0)
     text += cat(", and ", format_bytes(load.sum.finished_bytes), " is finished work");
   // Freeing has not helped a disk that refuses messages.
-  const bool relieved = !full && d.available_bytes >= kept_free_bytes(d.total_bytes);
+  const bool relieved = !full && DiskRoom{d.total_bytes, d.available_bytes}.admits(0);
   if (relieved) used = used_share(d, d.available_bytes + load.sum.freeable_bytes);
   if (used < kDiskWarningShare) {
     out.add({Severity::warning, "disk_filling",
@@ -85,10 +85,9 @@ bool check_filling(const DiskLoad& load, Collector& out) {
 // Returns whether the disk will fill.
 bool check_growth(const DiskLoad& load, Collector& out) {
   const DiskFacts& d = *load.disk;
-  const std::uint64_t reserved = kept_free_bytes(d.total_bytes);
-  if (d.total_bytes == 0 || d.fault == disk_fault::kFull || d.available_bytes < reserved)
-    return false;
-  const std::uint64_t room = d.available_bytes - reserved + load.sum.freeable_bytes;
+  const DiskRoom disk{d.total_bytes, d.available_bytes};
+  if (d.total_bytes == 0 || d.fault == disk_fault::kFull || !disk.admits(0)) return false;
+  const std::uint64_t room = disk.spare() + load.sum.freeable_bytes;
   for (std::size_t i = 0; i < kGrowthScales.size(); ++i) {
     if (load.sum.growth[i] <= room) continue;
     const auto growth = [i](const auto& topic) { return topic.second->growth[i]; };

@@ -56,9 +56,8 @@ Result<std::shared_ptr<File>> append_records(FileSystem& fs, const Append& appen
   }
   if (append.grows) {
     NARAD_TRY(const DiskSpace space, fs.space(directory));
-    if (space.available < space.total / 100 * kKeptFreePercent + records.size() + append.zeros) {
-      return Error(Errc::unavailable, cat("the disk of ", directory, " is nearly full"));
-    }
+    const DiskRoom disk{space.total, space.available};
+    if (!disk.admits(records.size() + append.zeros)) return disk.refusal(directory);
   }
   if (!handle) {
     NARAD_TRY(handle, fs.open(append.path, OpenMode::create_new));
