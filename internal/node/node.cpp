@@ -583,6 +583,7 @@ void Node::Impl::start_dispatching() {
   dispatch::Options dispatch_options = options.dispatch;
   dispatch_options.plan.retry = config.timing.dispatch_retry;
   dispatch_options.plan.grace = config.timing.dispatch_grace;
+  dispatch_options.mirror_lag = mirror::ClaimWatch::kUnclaimedMax;
   if (options.wrap_target) wrapped_target = options.wrap_target(*broker);
   dispatch::CommitTarget& target = wrapped_target ? *wrapped_target : *broker;
   dispatch::CommitTarget& own =

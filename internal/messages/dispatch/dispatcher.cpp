@@ -9,12 +9,6 @@
 #include "pkg/base/text.h"
 
 namespace narad::dispatch {
-namespace {
-
-// By then, a mirror has learnt that a record is dispatched, or says itself that it may repeat some.
-constexpr Nanos kMirrorLag = std::chrono::seconds(3);
-
-}  // namespace
 
 struct Dispatcher::State {
   State(Env& e, Options options, RecordSource& s, CommitTarget& t)
@@ -113,7 +107,8 @@ bool Dispatcher::may_repeat(Incarnation incarnation, Sequence stored) const {
   if (stored < state_->stalled_end) return true;
   const auto last = state_->last_reroutes.find(incarnation);
   if (last == state_->last_reroutes.end()) return false;
-  return stored < last->second.end || state_->env.clock.mono() < last->second.ended_at + kMirrorLag;
+  return stored < last->second.end ||
+         state_->env.clock.mono() < last->second.ended_at + state_->o.mirror_lag;
 }
 
 Event& Dispatcher::progressed() const { return state_->acted; }

@@ -22,6 +22,9 @@ struct Options {
   Nanos deadline = std::chrono::seconds(10);   // a later response counts as a failure
   Nanos stop_grace = std::chrono::seconds(2);  // stop() lets batches in flight finish this long
   Nanos backlog_interval = std::chrono::seconds(1);  // minimum time between backlog reports
+  // Within this time, a mirror learns that a record is dispatched, or says itself that it may
+  // repeat some.
+  Nanos mirror_lag{0};
   std::size_t read_records_max = 16384;
   std::uint64_t read_bytes_max = 8u << 20;
 };

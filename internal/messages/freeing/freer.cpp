@@ -8,6 +8,7 @@
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "internal/storage/tiering/tiering_service.h"
+#include "pkg/base/assert.h"
 
 namespace narad::freeing {
 namespace {
@@ -465,6 +466,7 @@ Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
   if (!visit.frees()) co_return ok();
   NARAD_CO_TRY(confirm());
   if (stored < plan.free_below) co_return Error(Errc::conflict, "the consumer position has fallen");
+  NARAD_ASSERT(plan.free_below <= floor_of(found.log), "freeing records that are still needed");
   if (uses_.on_freeing) uses_.on_freeing(id, plan.free_below);
   if (row.remote.active()) {
     NARAD_CO_TRY(co_await uses_.tiering.raise_start(id, row, plan.free_below));
