@@ -22,17 +22,17 @@ class AskAll {
   using Ask = std::function<Task<Result<T>>(std::string node, Nanos deadline)>;
   using Answers = std::map<std::string, Result<T>>;
 
-  AskAll(Env& env, Ask ask) : env_(env), ask_(std::move(ask)), tasks_(env) {}
+  // `ask` is the query of the calls that name none.
+  explicit AskAll(Env& env, Ask ask = {}) : env_(env), ask_(std::move(ask)), tasks_(env) {}
 
   // Returns one entry per node, as soon as all have responded. A node that does not respond within
   // `deadline` gets the error `unreachable`.
-  Task<Answers> ask(std::vector<std::string> nodes, Nanos deadline) {
+  Task<Answers> ask(std::vector<std::string> nodes, Nanos deadline, Ask query = {}) {
     const Deadline end = Deadline::after(env_, deadline);
-    auto round = std::make_shared<Round>(env_);
+    auto round = std::make_shared<Round>(env_, query ? std::move(query) : ask_);
     round->open = nodes.size();
-    for (const std::string& node : nodes) {
-      tasks_.spawn("ask a node", ask_one(this, node, deadline, round));
-    }
+    for (const std::string& node : nodes)
+      tasks_.spawn("ask a node", ask_one(node, deadline, round));
     (void)co_await round->changed.wait_until(end, [&] { return round->open == 0; });
     Answers answers = std::move(round->answers);
     for (const std::string& node : nodes) {
@@ -45,15 +45,15 @@ class AskAll {
 
  private:
   struct Round {
-    explicit Round(Env& env) : changed(env) {}
+    Round(Env& env, Ask q) : query(std::move(q)), changed(env) {}
+    const Ask query;
     Answers answers;
     std::size_t open = 0;
     Event changed;
   };
 
-  static Task<void> ask_one(AskAll* self, std::string node, Nanos deadline,
-                            std::shared_ptr<Round> round) {
-    auto answer = co_await self->ask_(node, deadline);
+  static Task<void> ask_one(std::string node, Nanos deadline, std::shared_ptr<Round> round) {
+    auto answer = co_await round->query(node, deadline);
     round->answers.insert_or_assign(std::move(node), std::move(answer));
     --round->open;
     round->changed.notify_all();

@@ -103,13 +103,6 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
 
 }  // namespace
 
-struct BacklogQueries::Round {
-  Round(Env& env, wire::BacklogQuery q) : query(std::move(q)), changed(env) {}
-  const wire::BacklogQuery query;
-  Reports reports;
-  Event changed;
-};
-
 BacklogQueries::BacklogQueries(Env& env, std::string node_id, const metastore::Proposer& metastore,
                                const BacklogTracker& tracker, const ConsumerTable& consumers,
                                peer::Caller* peers)
@@ -120,11 +113,11 @@ BacklogQueries::BacklogQueries(Env& env, std::string node_id, const metastore::P
       consumers_(consumers),
       peers_(peers),
       limits_(env, std::bind_front(&BacklogQueries::call, this)),
-      tasks_(env) {}
+      all_(env) {}
 
 Task<void> BacklogQueries::stop() {
   co_await limits_.stop();
-  co_await tasks_.stop();
+  co_await all_.stop();
 }
 
 // ---- asking ------------------------------------------------------------------------------------
@@ -139,33 +132,26 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
       if (row.used) owners.insert(row.owner_node);
     }
   }
-  auto round = std::make_shared<Round>(
-      env_, wire::BacklogQuery{topics.front()->topic.name, topics.back()->topic.name});
+  const wire::BacklogQuery query{topics.front()->topic.name, topics.back()->topic.name};
   // Any member may have consumers.
   const bool with_consumers = metastore_.view()->feature_level >= kOneMessageFeatureLevel;
   std::set<std::string> asked = owners;
   if (with_consumers)
     metastore_.view()->members.for_each([&](const auto& member) { asked.insert(member->id); });
-  for (const std::string& node : asked) tasks_.spawn("backlog query", ask(node, round));
-  const Deadline end = Deadline::after(env_, kDeadline);
-  while (round->reports.size() < asked.size() && !end.passed(env_)) {
-    (void)co_await round->changed.wait_for(end.left(env_));
-  }
+  auto asking =
+      all_.ask({asked.begin(), asked.end()}, kDeadline,
+               [this, query](std::string node, Nanos) { return call(std::move(node), query); });
+  const Reports reports = co_await std::move(asking);
   for (const std::string& node : owners) {
-    const auto report = round->reports.find(node);
-    if (report == round->reports.end()) {
-      summary.unavailable_nodes[node] = cat("no response within ", format_duration(kDeadline));
-    } else if (!report->second) {
-      summary.unavailable_nodes[node] = report->second.error().text();
-    }
+    if (const auto& report = reports.at(node); !report)
+      summary.unavailable_nodes[node] = report.error().text();
   }
-  summary.has_all_consumers =
-      with_consumers && round->reports.size() == asked.size() &&
-      std::ranges::all_of(round->reports, [](const auto& item) { return item.second.has_value(); });
+  summary.has_all_consumers = with_consumers && std::ranges::all_of(reports, [](const auto& item) {
+                                return item.second.has_value();
+                              });
   for (const auto& topic : topics) {
-    summary.topics.push_back(add_up(round->reports, *topic));
-    if (with_consumers)
-      summary.topics.back().consumers = count_consumers(round->reports, topic->topic);
+    summary.topics.push_back(add_up(reports, *topic));
+    if (with_consumers) summary.topics.back().consumers = count_consumers(reports, topic->topic);
   }
   co_return summary;
 }
@@ -173,12 +159,6 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
 Task<Result<void>> BacklogQueries::admit(metastore::TopicRowPtr topic, Nanos interval) {
   limits_.forget_deleted(*metastore_.view());
   return limits_.admit(std::move(topic), interval);
-}
-
-Task<void> BacklogQueries::ask(std::string node, std::shared_ptr<Round> round) {
-  auto report = co_await call(node, round->query);
-  round->reports.insert_or_assign(std::move(node), std::move(report));
-  round->changed.notify_all();
 }
 
 Task<Result<wire::BacklogReport>> BacklogQueries::call(std::string node, wire::BacklogQuery query) {

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/cluster/peer/ask_all.h"
 #include "internal/cluster/peer/peers.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/core/wire/backlog_messages.h"
@@ -12,7 +13,6 @@
 #include "internal/messages/backlog/consumer_table.h"
 #include "internal/messages/backlog/topic_limits.h"
 #include "internal/messages/interface/backlogs.h"
-#include "pkg/async/task_group.h"
 
 namespace narad::backlog {
 
@@ -30,11 +30,9 @@ class BacklogQueries final : public messages::Backlogs {
   Task<void> stop();
 
  private:
-  struct Round;
   wire::BacklogReport report(const wire::BacklogQuery& query) const;
   Task<http::Response> serve(http::Request request) const;
   Task<Result<wire::BacklogReport>> call(std::string node, wire::BacklogQuery query);
-  Task<void> ask(std::string node, std::shared_ptr<Round> round);
 
   Env& env_;
   const std::string node_id_;
@@ -43,7 +41,7 @@ class BacklogQueries final : public messages::Backlogs {
   const ConsumerTable& consumers_;
   peer::Caller* const peers_;
   TopicLimits limits_;
-  TaskGroup tasks_;
+  peer::AskAll<wire::BacklogReport> all_;
 };
 
 }  // namespace narad::backlog

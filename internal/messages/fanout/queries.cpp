@@ -11,14 +11,6 @@
 
 namespace narad::fanout {
 
-struct Queries::Round {
-  Round(Env& env, Kind k, wire::FanoutQuery q) : kind(k), query(std::move(q)), changed(env) {}
-  const Kind kind;
-  const wire::FanoutQuery query;
-  Reports reports;
-  Event changed;
-};
-
 Queries::Queries(Env& env, std::string node_id, metastore::Proposer& metastore,
                  storage::Partitions& partitions, Engine& engine, peer::Caller* peers)
     : env_(env),
@@ -27,7 +19,7 @@ Queries::Queries(Env& env, std::string node_id, metastore::Proposer& metastore,
       partitions_(partitions),
       engine_(engine),
       peers_(peers),
-      tasks_(env) {}
+      all_(env) {}
 
 std::string_view Queries::path_of(Kind kind) {
   return kind == Kind::lag ? "/peer/v1/fanout/lag" : "/peer/v1/fanout/ranges";
@@ -97,26 +89,11 @@ Task<Queries::Reports> Queries::ask_owners(Kind kind, metastore::TopicRowPtr top
     if (row.used) owners.insert(row.owner_node);
   }
   wire::FanoutQuery query{topic->topic.name, topic->topic.incarnation, metastore_.view()->applied};
-  auto round = std::make_shared<Round>(env_, kind, std::move(query));
-  for (const std::string& node : owners) tasks_.spawn("fan-out: ask", ask_owner(node, round));
-  const Deadline end = Deadline::after(env_, deadline_of(kind));
-  while (round->reports.size() < owners.size() && !end.passed(env_)) {
-    (void)co_await round->changed.wait_for(end.left(env_));
-  }
-  Reports reports = std::exchange(round->reports, {});
-  for (const std::string& node : owners) {
-    reports.try_emplace(node, Error(Errc::unreachable, cat("no response within ",
-                                                           format_duration(deadline_of(kind)))));
-  }
-  co_return reports;
-}
-
-Task<void> Queries::ask_owner(std::string node, std::shared_ptr<Round> round) {
-  Task<Result<wire::FanoutReport>> asking =
-      node == node_id_ ? answer(round->kind, round->query) : call(node, round->kind, round->query);
-  auto report = co_await std::move(asking);
-  round->reports.insert_or_assign(std::move(node), std::move(report));
-  round->changed.notify_all();
+  return all_.ask({owners.begin(), owners.end()}, deadline_of(kind),
+                  [this, kind, query](std::string node, Nanos) {
+                    return node == node_id_ ? answer(kind, query)
+                                            : call(std::move(node), kind, query);
+                  });
 }
 
 Task<Result<wire::FanoutReport>> Queries::call(std::string node, Kind kind,

@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/cluster/peer/ask_all.h"
 #include "internal/cluster/peer/peers.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/core/model/child_lag.h"
@@ -22,7 +23,7 @@ class Queries {
 
   // REQUIRES: the server does not listen yet, and stops before this object is destroyed.
   void add_routes(peer::Server& server);
-  Task<void> stop() { return tasks_.stop(); }
+  Task<void> stop() { return all_.stop(); }
 
   // See api::Fanout::lag().
   Task<std::vector<ChildLag>> lag(metastore::ViewPtr view, std::string parent);
@@ -35,11 +36,9 @@ class Queries {
  private:
   enum class Kind : std::uint8_t { ranges, lag };
   using Reports = std::map<std::string, Result<wire::FanoutReport>>;  // by node
-  struct Round;
 
   // Returns an entry for each owner of a used partition.
   Task<Reports> ask_owners(Kind kind, metastore::TopicRowPtr topic);
-  Task<void> ask_owner(std::string node, std::shared_ptr<Round> round);
   Task<Result<wire::FanoutReport>> call(std::string node, Kind kind, wire::FanoutQuery query);
   Task<Result<wire::FanoutReport>> answer(Kind kind, wire::FanoutQuery query);
   Task<http::Response> serve(Kind kind, http::Request request);
@@ -52,7 +51,7 @@ class Queries {
   storage::Partitions& partitions_;
   Engine& engine_;
   peer::Caller* const peers_;
-  TaskGroup tasks_;
+  peer::AskAll<wire::FanoutReport> all_;
 };
 
 }  // namespace narad::fanout
