@@ -56,30 +56,17 @@ struct Service::Located {
   }
 };
 
-// Both calls are safe to repeat, so they also outlast a broken connection or a quick failover.
-Task<bool> Service::may_ask_again(const Error& error, Deadline until, Deadline failover) {
-  const bool is_silent = error.code() == Errc::unreachable;
-  const Error cause = is_silent ? error.with_code(Errc::not_owner) : error;
-  co_return co_await may_retry(cause, is_silent ? failover : until);
-}
-
-Task<Result<PeekPage>> Service::search_at_owner(const Topic& topic, PartitionId partition,
-                                                IdSearch search) {
-  NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
-  if (!row.used && !row.remote.active()) co_return PeekPage();
-  NARAD_CO_TRY(check_reachable(row.owner_node));
-  wire::SearchCall call{{topic.name, partition}, topic.incarnation, std::move(search)};
-  if (row.owner_node == node_id_) co_return co_await uses_.local.search(std::move(call));
-  co_return co_await uses_.remote->search(row.owner_node, std::move(call));
-}
-
 Task<bool> Service::search_partition(const Topic& topic, PartitionId partition, IdSearch search,
                                      Deadline until, Located& out) {
   const bool only_first = search.records_max == 1;
   const Deadline failover = Deadline::after(env_, kFailoverWait);
+  const auto ask = [&](const Assignment& row, bool is_local) {
+    const wire::SearchCall call{{topic.name, partition}, topic.incarnation, search};
+    return is_local ? uses_.local.search(call) : uses_.remote->search(row.owner_node, call);
+  };
   while (!(only_first && out.count > 0)) {
-    Result<PeekPage> page = co_await search_at_owner(topic, partition, search);
-    if (!page && co_await may_ask_again(page.error(), until, failover)) continue;
+    const AskPolicy policy{until.left(env_), AskPolicy::Skip::without_records, failover};
+    Result<PeekPage> page = co_await owners_.ask<PeekPage>(topic, partition, policy, ask);
     if (!page) {
       out.unsearched[partition] = page.error().text();
       co_return false;
@@ -156,7 +143,7 @@ Task<Result<Service::Located>> Service::locate(const Topic& topic, messages::Mes
   }
   if (looks_further) found = co_await search_accepted(topic, std::nullopt, search);
   if (found.count > 0) co_return found;
-  NARAD_CO_TRY(assignment(topic, PartitionId(0)));
+  NARAD_CO_TRY(owners_.assignment(topic, PartitionId(0)));
   if (found.obstacle().empty()) co_return unknown_message(topic);
   co_return Error(
       Errc::unavailable,
@@ -171,34 +158,29 @@ Task<Result<messages::PlacedRecord>> Service::find(metastore::TopicRowPtr topic,
 }
 
 Task<Result<std::uint64_t>> Service::change_at_owner(wire::ChangeCall call, const Topic& topic) {
-  const Deadline failover = Deadline::after(env_, kFailoverWait);
-  for (const Deadline until = Deadline::after(env_, kChangeRetryTimeout);;) {
-    NARAD_CO_TRY(const Assignment row, assignment(topic, call.partition.partition));
-    NARAD_CO_TRY(check_reachable(row.owner_node));
-    auto asking = row.owner_node == node_id_ ? uses_.local.change(call)
-                                             : uses_.remote->change(row.owner_node, call);
-    Result<std::uint64_t> changed = co_await std::move(asking);
-    if (changed || !co_await may_ask_again(changed.error(), until, failover)) co_return changed;
-  }
+  const AskPolicy policy{.retry_for = kChangeRetryTimeout,
+                         .outlast_silence = Deadline::after(env_, kFailoverWait)};
+  const auto ask = [this, call](const Assignment& row, bool is_local) {
+    return is_local ? uses_.local.change(call) : uses_.remote->change(row.owner_node, call);
+  };
+  return owners_.ask<std::uint64_t>(topic, call.partition.partition, policy, ask);
 }
 
 Task<Result<void>> Service::await_commits(const Topic& topic, PartitionId partition,
                                           RaftIndex index) {
   const wire::CommitCall call{{topic.name, partition},
                               {topic.incarnation, index, OriginId(0), false, {}}};
-  for (const Deadline until = Deadline::after(env_, kRememberTimeout);;) {
-    NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
-    if (!row.used) co_return ok();  // its owner applies a later entry before its first commit
-    NARAD_CO_TRY(check_reachable(row.owner_node));
-    auto asking = row.owner_node == node_id_
-                      ? uses_.local.commit(call.partition, call.batch)
-                      : uses_.remote->commit(row.owner_node, call, kRememberTimeout);
-    const auto done = co_await with_timeout(env_, kRememberTimeout, std::move(asking));
-    if (!done) co_return Error(Errc::unavailable, "an owner has not responded in time");
-    if (*done) co_return ok();
-    const Error cause = done->error().with_code(Errc::not_owner);
-    if (!co_await may_retry(cause, until)) co_return done->error();
-  }
+  const auto ask = [&](const Assignment& row, bool is_local) {
+    return is_local ? uses_.local.commit(call.partition, call.batch)
+                    : uses_.remote->commit(row.owner_node, call, kRememberTimeout);
+  };
+  // The owner of an unused partition applies a later entry before its first commit.
+  const AskPolicy policy{.retry_for = kRememberTimeout,
+                         .skip = AskPolicy::Skip::unused,
+                         .retries_any_error = true,
+                         .cancels = true};
+  NARAD_CO_TRY(co_await owners_.ask<CommitOutcome>(topic, partition, policy, ask));
+  co_return ok();
 }
 
 Task<bool> Service::remember_deletion(const Topic& topic, MessageId id, Deadline margin) {

@@ -12,21 +12,13 @@ namespace {
 constexpr Nanos kKeysTimeout = std::chrono::seconds(3);
 }  // namespace
 
-Task<Result<KeyList>> Service::keys_at_owner(const Topic& topic, wire::KeysCall call) {
-  NARAD_CO_TRY(const Assignment row, assignment(topic, call.partition.partition));
-  if (!row.used && !row.remote.active()) co_return KeyList();
-  NARAD_CO_TRY(check_reachable(row.owner_node));
-  if (row.owner_node == node_id_) co_return co_await uses_.local.keys(std::move(call));
-  co_return co_await uses_.remote->keys(row.owner_node, std::move(call));
-}
-
 Task<Result<KeyList>> Service::keys_in(const Topic& topic, wire::KeysCall call) {
-  for (const Deadline until = Deadline::after(env_, kKeysTimeout);;) {
-    auto asking = keys_at_owner(topic, call);
-    auto list = co_await with_timeout(env_, until.left(env_), std::move(asking));
-    if (!list) co_return Error(Errc::unavailable, "its owner has not answered in time");
-    if (*list || !co_await may_retry(list->error(), until)) co_return std::move(*list);
-  }
+  const AskPolicy policy{
+      .retry_for = kKeysTimeout, .skip = AskPolicy::Skip::without_records, .cancels = true};
+  const auto ask = [this, call](const Assignment& row, bool is_local) {
+    return is_local ? uses_.local.keys(call) : uses_.remote->keys(row.owner_node, call);
+  };
+  return owners_.ask<KeyList>(topic, call.partition.partition, policy, ask);
 }
 
 Task<messages::TopicKeys> Service::keys(metastore::TopicRowPtr row, std::uint32_t most,

@@ -41,23 +41,20 @@ void add_page(messages::PeekedMessages& out, PartitionId partition, PeekPage pag
 
 Task<Result<PeekPage>> Service::peek_partition(const Topic& topic, PartitionId partition,
                                                PeekRange range) {
-  for (const Deadline until = Deadline::after(env_, kPeekRetryTimeout);;) {
-    NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
-    const Result<void> reachable = check_reachable(row.owner_node);
-    if (!reachable && !row.used) co_return PeekPage();
-    NARAD_CO_TRY(reachable);
+  bool filters_here = false;
+  const auto ask = [&](const Assignment& row, bool is_local) {
     wire::PeekCall call{{topic.name, partition}, topic.incarnation, range};
-    const bool filters_here = range.is_search() && row.owner_node != node_id_ &&
-                              uses_.metastore.view()->feature_level < kCausesFeatureLevel;
+    filters_here = range.is_search() && !is_local &&
+                   uses_.metastore.view()->feature_level < kCausesFeatureLevel;
+    if (is_local) return uses_.local.peek(call.partition, call.incarnation, range);
     if (filters_here)
       call.range = {range.from, wire::kPeekRecordsMax, range.bytes_max, range.state};
-    auto asking = row.owner_node == node_id_
-                      ? uses_.local.peek(call.partition, call.incarnation, range)
-                      : uses_.remote->peek(row.owner_node, call);
-    Result<PeekPage> page = co_await std::move(asking);
-    if (page && filters_here) apply_filter(page.value(), range);
-    if (page || !co_await may_retry(page.error(), until)) co_return page;
-  }
+    return uses_.remote->peek(row.owner_node, std::move(call));
+  };
+  const AskPolicy policy{.retry_for = kPeekRetryTimeout, .skip = AskPolicy::Skip::unused_if_down};
+  Result<PeekPage> page = co_await owners_.ask<PeekPage>(topic, partition, policy, ask);
+  if (page && filters_here) apply_filter(page.value(), range);
+  co_return page;
 }
 
 Task<Result<messages::PeekedMessages>> Service::peek(metastore::TopicRowPtr topic,
@@ -82,7 +79,7 @@ Task<Result<messages::PeekedMessages>> Service::peek(metastore::TopicRowPtr topi
       out.next = {partition, Offset(0)};
       break;
     }
-    NARAD_CO_TRY(const Assignment row, assignment(topic->topic, partition));
+    NARAD_CO_TRY(const Assignment row, owners_.assignment(topic->topic, partition));
     if (const auto owner = silent.find(row.owner_node); owner != silent.end()) {
       out.unavailable.emplace_back(partition, owner->second);
       continue;

@@ -45,7 +45,7 @@ Error refused_purge(const std::vector<std::string>& obstacles) {
 }  // namespace
 
 Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWaitCall call) {
-  NARAD_CO_TRY(check_reachable(node));
+  NARAD_CO_TRY(owners_.check_reachable(node));
   if (node == node_id_) co_return co_await uses_.wal.wait(std::move(call));
   co_return co_await uses_.remote->wait_for_wal(std::move(node), std::move(call));
 }
@@ -87,7 +87,7 @@ Task<messages::PurgeReport> Service::count_backlog(const Topic& topic) {
   const auto stats = co_await uses_.broker.partial_partition_stats(topic.name, std::nullopt);
   if (!stats) co_return messages::PurgeReport{0, {stats.error().text()}};
   for (const broker::PartitionStat& stat : stats.value()) {
-    const Result<Assignment> row = assignment(topic, stat.index);
+    const Result<Assignment> row = owners_.assignment(topic, stat.index);
     if (stat.consumers) {
       report.messages += stat.consumers->backlog;
     } else if (row && row.value().used) {
@@ -105,8 +105,8 @@ Task<Result<std::uint64_t>> Service::count_delayed(const Topic& child) {
     const auto lag = std::ranges::find(lags, child.name, &ChildLag::child);
     if (lag == lags.end()) co_return std::uint64_t{0};  // it was detached
     if (lag->complete()) co_return lag->messages();
-    const Error silent(Errc::not_owner, "not all of its owners report");
-    if (!co_await may_retry(silent, until)) co_return silent;
+    if (!co_await owners_.pause_before_retry(until))
+      co_return Error(Errc::not_owner, "not all of its owners report");
   }
 }
 
@@ -141,28 +141,26 @@ Task<messages::PurgeReport> Service::purge_delayed(const Topic& child,
   co_return restarted ? std::move(report) : stopped_by(restarted.error());
 }
 
-Task<Result<std::uint64_t>> Service::purge_at_owner(const Topic& topic, PartitionId partition,
+Task<Result<std::uint64_t>> Service::purge_at_owner(const Assignment& row, wire::PurgeCall call,
                                                     bool forgets_ids) {
-  NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
-  if (!row.used && !row.remote.active()) co_return std::uint64_t{0};
-  NARAD_CO_TRY(check_reachable(row.owner_node));
-  const auto ask = [&](wire::PurgeCall call) {
-    return row.owner_node == node_id_ ? uses_.local.purge(std::move(call))
-                                      : uses_.remote->purge(row.owner_node, std::move(call));
+  const auto ask = [&] {
+    return row.owner_node == node_id_ ? uses_.local.purge(call)
+                                      : uses_.remote->purge(row.owner_node, call);
   };
-  wire::PurgeCall call{{topic.name, partition}, topic.incarnation, row.owned_by_move};
-  NARAD_CO_TRY(const std::uint64_t end, co_await ask(call));
+  NARAD_CO_TRY(const std::uint64_t end, co_await ask());
   call.end = Offset(end);
-  call.forgets_ids = forgets_ids && topic.ordering.deduplicates();
-  co_return co_await ask(call);
+  call.forgets_ids = forgets_ids;
+  co_return co_await ask();
 }
 
 Task<Result<std::uint64_t>> Service::purge_partition(const Topic& topic, PartitionId partition,
                                                      bool forgets_ids) {
-  for (const Deadline until = Deadline::after(env_, kPurgeRetryTimeout);;) {
-    Result<std::uint64_t> purged = co_await purge_at_owner(topic, partition, forgets_ids);
-    if (purged || !co_await may_retry(purged.error(), until)) co_return purged;
-  }
+  const auto ask = [this, &topic, partition, forgets_ids](const Assignment& row, bool) {
+    return purge_at_owner(row, {{topic.name, partition}, topic.incarnation, row.owned_by_move},
+                          forgets_ids && topic.ordering.deduplicates());
+  };
+  return owners_.ask<std::uint64_t>(topic, partition,
+                                    {kPurgeRetryTimeout, AskPolicy::Skip::without_records}, ask);
 }
 
 Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,

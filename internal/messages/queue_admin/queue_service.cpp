@@ -9,7 +9,6 @@
 namespace narad::queue_admin {
 namespace {
 
-constexpr Nanos kOwnerChangePause = std::chrono::milliseconds(50);
 constexpr Nanos kExpiringTimeout = std::chrono::seconds(3);
 constexpr std::chrono::milliseconds kRecentMessagesWait{500};
 
@@ -19,33 +18,8 @@ Service::Service(Env& env, std::string node_id, Uses uses, std::uint64_t delayed
     : env_(env),
       node_id_(std::move(node_id)),
       uses_(std::move(uses)),
+      owners_(env, node_id_, uses_.metastore, uses_.remote != nullptr),
       delay_limit_(env, uses_.broker, delayed_max) {}
-
-Result<Assignment> Service::assignment(const Topic& topic, PartitionId partition) const {
-  const metastore::ViewPtr view = uses_.metastore.view();
-  const Assignment* row = view->assignment(topic.name, partition);
-  if (row == nullptr || row->incarnation != topic.incarnation) {
-    return no_such_topic();
-  }
-  return *row;
-}
-
-Result<void> Service::check_reachable(const std::string& node) const {
-  if (node == node_id_) return ok();
-  const metastore::ViewPtr view = uses_.metastore.view();
-  const metastore::Member* member = view->members.find(node);
-  if (uses_.remote != nullptr && member != nullptr &&
-      member->status == metastore::MemberStatus::alive) {
-    return ok();
-  }
-  return Error(Errc::owner_down, cat("node ", node, " is down"));
-}
-
-Task<bool> Service::may_retry(const Error& error, Deadline until) {
-  if (error.code() != Errc::not_owner || until.passed(env_)) co_return false;
-  (void)co_await uses_.metastore.changed().wait_for(kOwnerChangePause);
-  co_return true;
-}
 
 Task<bool> Service::await_own_messages(metastore::TopicRowPtr topic,
                                        std::chrono::milliseconds timeout) {
@@ -56,11 +30,12 @@ Task<bool> Service::await_own_messages(metastore::TopicRowPtr topic,
 }
 
 Task<Result<std::uint64_t>> Service::wait_span_of(const Topic& topic, PartitionId partition) {
-  NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
-  NARAD_CO_TRY(check_reachable(row.owner_node));
-  wire::WaitSpanCall call{{topic.name, partition}, topic.incarnation};
-  if (row.owner_node == node_id_) co_return co_await uses_.local.wait_span(std::move(call));
-  co_return co_await uses_.remote->wait_span(row.owner_node, std::move(call));
+  const wire::WaitSpanCall call{{topic.name, partition}, topic.incarnation};
+  return owners_.ask<std::uint64_t>(
+      topic, partition, {}, [this, call](const Assignment& row, bool is_local) {
+        return is_local ? uses_.local.wait_span(call)
+                        : uses_.remote->wait_span(row.owner_node, call);
+      });
 }
 
 Task<std::chrono::milliseconds> Service::retention_needed(metastore::TopicRowPtr topic) {
@@ -78,18 +53,12 @@ Task<std::chrono::milliseconds> Service::retention_needed(metastore::TopicRowPtr
   co_return std::chrono::milliseconds(longest_ms);
 }
 
-Task<Result<ExpiringCount>> Service::expiring_at_owner(const Topic& topic,
-                                                       wire::ExpiringCall call) {
-  const PartitionId partition = call.partition.partition;
-  NARAD_CO_TRY(const Assignment row, assignment(topic, partition));
-  if (!row.used && !row.remote.active()) co_return ExpiringCount();
-  NARAD_CO_TRY(check_reachable(row.owner_node));
-  if (row.owner_node == node_id_) co_return co_await uses_.local.expiring(std::move(call));
-  if (uses_.metastore.view()->members.find(row.owner_node)->feature_level >= kFreeingFeatureLevel)
-    co_return co_await uses_.remote->expiring(row.owner_node, std::move(call));
-  // An older owner reports only its backlog.
+// An older owner reports only its backlog.
+Task<Result<ExpiringCount>> Service::expiring_at_older_owner(const Topic& topic,
+                                                             PartitionId partition,
+                                                             std::string owner) {
   NARAD_CO_TRY(const auto stats, co_await uses_.broker.partition_stats(topic.name, partition));
-  std::string why = cat("node ", row.owner_node, " runs an older release");
+  std::string why = cat("node ", owner, " runs an older release");
   if (!stats.empty() && stats.front().consumers) {
     const std::uint64_t backlog = stats.front().consumers->backlog;
     if (backlog == 0) co_return ExpiringCount();
@@ -99,12 +68,17 @@ Task<Result<ExpiringCount>> Service::expiring_at_owner(const Topic& topic,
 }
 
 Task<Result<ExpiringCount>> Service::expiring_in(const Topic& topic, wire::ExpiringCall call) {
-  for (const Deadline until = Deadline::after(env_, kExpiringTimeout);;) {
-    auto asking = expiring_at_owner(topic, call);
-    auto count = co_await with_timeout(env_, until.left(env_), std::move(asking));
-    if (!count) co_return Error(Errc::unavailable, "its owner has not answered in time");
-    if (*count || !co_await may_retry(count->error(), until)) co_return std::move(*count);
-  }
+  const PartitionId partition = call.partition.partition;
+  const AskPolicy policy{
+      .retry_for = kExpiringTimeout, .skip = AskPolicy::Skip::without_records, .cancels = true};
+  const auto ask = [this, &topic, partition, call](const Assignment& row, bool is_local) {
+    if (is_local) return uses_.local.expiring(call);
+    const std::string& owner = row.owner_node;
+    return uses_.metastore.view()->members.find(owner)->feature_level >= kFreeingFeatureLevel
+               ? uses_.remote->expiring(owner, call)
+               : expiring_at_older_owner(topic, partition, owner);
+  };
+  return owners_.ask<ExpiringCount>(topic, partition, policy, ask);
 }
 
 Task<messages::ExpiringReport> Service::expiring(metastore::TopicRowPtr row,

@@ -9,6 +9,7 @@
 #include "internal/core/model/child_lag.h"
 #include "internal/messages/interface/queues.h"
 #include "internal/messages/queue_admin/delay_limit.h"
+#include "internal/messages/queue_admin/owners.h"
 #include "internal/messages/queue_admin/wal_wait.h"
 #include "pkg/async/timeout.h"
 
@@ -62,18 +63,12 @@ class Service final : public messages::Queues {
   Task<void> stop() { return delay_limit_.stop(); }
 
  private:
-  // Returns the partition's current row. Errors: not_found.
-  Result<Assignment> assignment(const Topic& topic, PartitionId partition) const;
-  // Fails with owner_down unless `node` is this one, or alive and can be called.
-  Result<void> check_reachable(const std::string& node) const;
-  // Waits briefly if the error only means that the partition is changing its owner.
-  Task<bool> may_retry(const Error& error, Deadline until);
-
   // This is in peek.cpp.
   Task<Result<PeekPage>> peek_partition(const Topic& topic, PartitionId partition, PeekRange range);
 
   Task<Result<std::uint64_t>> wait_span_of(const Topic& topic, PartitionId partition);
-  Task<Result<ExpiringCount>> expiring_at_owner(const Topic& topic, wire::ExpiringCall call);
+  Task<Result<ExpiringCount>> expiring_at_older_owner(const Topic& topic, PartitionId partition,
+                                                      std::string owner);
   Task<Result<ExpiringCount>> expiring_in(const Topic& topic, wire::ExpiringCall call);
 
   // These are in redrives.cpp.
@@ -85,18 +80,14 @@ class Service final : public messages::Queues {
   Task<Result<void>> cover_ids(const Topic& topic, std::vector<MessageId> ids, RedriveOrder& order,
                                CauseCounts& named);
 
-  // These are in keys.cpp.
-  Task<Result<KeyList>> keys_at_owner(const Topic& topic, wire::KeysCall call);
+  // This is in keys.cpp.
   Task<Result<KeyList>> keys_in(const Topic& topic, wire::KeysCall call);
 
   // These are in by_id.cpp.
   struct Located;
-  Task<bool> may_ask_again(const Error& error, Deadline until, Deadline failover);
   // Adds the partition's records to `out`, or the reason why it may have more.
   Task<bool> search_partition(const Topic& topic, PartitionId partition, IdSearch search,
                               Deadline until, Located& out);
-  Task<Result<PeekPage>> search_at_owner(const Topic& topic, PartitionId partition,
-                                         IdSearch search);
   Task<Located> search_topic(const Topic& topic, std::optional<PartitionId> only, IdSearch search);
   // Also finds the messages that were accepted before the call, and are not committed yet.
   Task<Located> search_accepted(const Topic& topic, std::optional<PartitionId> only,
@@ -125,12 +116,14 @@ class Service final : public messages::Queues {
   Task<Result<std::uint64_t>> count_delayed(const Topic& child);
   Task<Result<std::uint64_t>> purge_partition(const Topic& topic, PartitionId partition,
                                               bool forgets_ids);
-  Task<Result<std::uint64_t>> purge_at_owner(const Topic& topic, PartitionId partition,
+  // Asks the owner in `row` for its high watermark, and then has it purge up to there.
+  Task<Result<std::uint64_t>> purge_at_owner(const Assignment& row, wire::PurgeCall call,
                                              bool forgets_ids);
 
   Env& env_;
   const std::string node_id_;
   const Uses uses_;
+  Owners owners_;
   DelayLimit delay_limit_;
 };
 

@@ -35,7 +35,7 @@ Task<Result<void>> Service::cover_backlog(const Topic& topic, RedriveOrder& orde
   NARAD_CO_TRY(const auto stats,
                co_await uses_.broker.partial_partition_stats(topic.name, std::nullopt));
   for (const broker::PartitionStat& stat : stats) {
-    NARAD_CO_TRY(const Assignment row, assignment(topic, stat.index));
+    NARAD_CO_TRY(const Assignment row, owners_.assignment(topic, stat.index));
     if (!stat.consumers && row.used) order.unavailable.push_back(stat.index.value());
     const std::uint64_t backlog = stat.consumers ? stat.consumers->backlog : 0;
     order.total += backlog;
