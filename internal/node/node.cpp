@@ -10,6 +10,7 @@
 #include "internal/node/lone_bootstrap.h"
 #include "internal/node/node_impl.h"
 #include "internal/operations/rollback_watch/missing_wal.h"
+#include "internal/replication/mirror/rules.h"
 #include "internal/storage/datadir/quarantine.h"
 #include "internal/storage/partitions/own_disks.h"
 #include "internal/storage/partitions/retention.h"
@@ -145,6 +146,7 @@ Task<Result<void>> Node::Impl::open_all() {
 void Node::Impl::become_ready() {
   if (ready) return;
   ready = true;
+  if (plane) plane->membership().heartbeats().changed().notify_all();  // see await_time()
   moves->start([this] { return ingress->durable_end().value(); });
   if (alone) alone->start();
   publisher.became_ready(env.clock.mono() - options.started_at);
@@ -686,7 +688,6 @@ Task<void> Node::Impl::become_member() {
   co_await check_disks();
   if (awaits_time()) co_await plane->membership().heartbeats().wait_for_time();
   become_ready();
-  if (plane) plane->membership().heartbeats().changed().notify_all();  // see await_time()
 }
 
 // Compares the disks with the metadata, once that has caught up. No topic may be created here

@@ -91,16 +91,9 @@ std::uint64_t Dispatcher::undispatched() const {
 
 std::uint64_t Dispatcher::undispatched(const std::string& topic, Incarnation incarnation,
                                        Sequence end) const {
-  const Backlog backlog = state_->plan ? state_->plan->backlog(Nanos(0)) : Backlog();
-  const Sequence read = std::max(backlog.end, state_->source.checkpoint());
-  std::uint64_t records = end.minus(std::min(read, end));
-  for (const auto& [home, waiting] : backlog.homes) {
-    if (std::get<Incarnation>(home) == incarnation && std::get<std::string>(home) == topic &&
-        waiting.from < end) {
-      records += waiting.records;
-    }
-  }
-  return records;
+  const Sequence read = std::max(stats().next, state_->source.checkpoint());
+  const std::uint64_t unread = end.minus(std::min(read, end));
+  return unread + (state_->plan ? state_->plan->undispatched(topic, incarnation, end) : 0);
 }
 
 bool Dispatcher::may_repeat(Incarnation incarnation, Sequence stored) const {

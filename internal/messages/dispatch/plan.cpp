@@ -547,6 +547,22 @@ Backlog Plan::backlog(Nanos now) const {
   return out;
 }
 
+std::uint64_t Plan::undispatched(const std::string& topic, Incarnation incarnation,
+                                 Sequence end) const {
+  const auto counts = [&](const Slot& home, Sequence from) {
+    return home.key.incarnation == incarnation && from < end && home.key.topic == topic;
+  };
+  std::uint64_t records = 0;
+  for (const auto& [id, slot] : slots_) {
+    if (slot.pin && counts(slot, *slot.pin)) records += slot.queue.size() + slot.unread;
+  }
+  for (const auto& [id, batch] : in_flight_) {
+    if (counts(slots_.at(batch.home), batch.entries.front().sequence))
+      records += batch.entries.size();
+  }
+  return records;
+}
+
 PlanStats Plan::stats() const {
   PlanStats out = stats_;
   out.checkpoint = checkpoint();

@@ -172,6 +172,9 @@ class Plan {
   Sequence checkpoint() const;
   // Returns the undispatched records, summarised per home. Visits every home.
   Backlog backlog(Nanos now) const;
+  // Returns an upper bound on the undispatched records of one topic whose sequences are below
+  // `end`, among those that it was offered. Visits every home, but allocates nothing.
+  std::uint64_t undispatched(const std::string& topic, Incarnation incarnation, Sequence end) const;
   PlanStats stats() const;
   // Describes the destination with waiting records that has been failing longest ("orders/3 has
   // taken no records for 5 s, ..."). Empty if none has failed for PlanOptions::grace.

@@ -110,8 +110,7 @@ Task<void> Balancer::wait_for_work(std::uint64_t term) {
     if (replicated_topic_changed()) {
       next =
           Deadline::after(env_, std::max(3 * options_.pause, pause_for_size(*consensus_.view())));
-      (void)co_await consensus_.changed().wait_until(next,
-                                                     [&] { return members_or_plans_changed(); });
+      (void)co_await consensus_.changed().wait_until(next, members_or_plans_changed);
       co_return;
     }
     (void)co_await consensus_.changed().wait_for(std::min(next.left(env_), options_.retry));
