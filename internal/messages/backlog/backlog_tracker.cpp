@@ -84,7 +84,7 @@ struct BacklogTracker::Read {
   std::optional<UnixMillis> committed = {};  // of the first due record, if the scan found it
 
   void run(FileSystem& fs, Tail tail, UnixMillis now) {
-    const auto backlog = read_stored_backlog(fs, directory, row, start, tail, now);
+    const auto backlog = read_stored_backlog(fs, directory, row, start, tail, {now});
     if (!backlog) return;
     stored = backlog.value();
     const std::optional<Offset> first = stored->figures.first_due;

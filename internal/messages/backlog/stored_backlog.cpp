@@ -4,8 +4,7 @@
 #include <functional>
 #include <vector>
 
-#include "internal/storage/delivery/consumer_files.h"
-#include "internal/storage/delivery/journal/due_times.h"
+#include "internal/storage/delivery/stored_state.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
@@ -120,36 +119,52 @@ BacklogFigures count_unacked(const delivery::ConsumerPositions& acks, delivery::
   return figures;
 }
 
-// Returns the first offset from `at` on that is not acked.
-Offset next_unacked(const delivery::ConsumerPositions& acks, Offset at) {
-  const auto run = std::ranges::upper_bound(acks.acked_ahead, at, {}, &delivery::OffsetRun::end);
-  return run != acks.acked_ahead.end() && run->begin <= at ? run->end : at;
+// Returns when the record's last wait ended, or 0 if it had none.
+UnixMillis end_of_wait(const delivery::LoadedHistory& history, Offset offset, UnixMillis now) {
+  std::optional<std::uint64_t> ago_ms;
+  for (const auto* ended : {&history.undelayed_ms_ago, &history.ended_ms_ago}) {
+    for (const auto& [record, ago] : *ended) {
+      if (record == offset) ago_ms = ago;
+    }
+  }
+  const auto since_epoch = static_cast<std::uint64_t>(now.value());
+  return ago_ms ? now.plus(-static_cast<std::int64_t>(std::min(*ago_ms, since_epoch)))
+                : UnixMillis(0);
 }
 
-// Also finds the first due record. Without a usable file, every record counts as ready.
-void count_delayed(FileSystem& fs, const std::string& directory, Incarnation topic, UnixMillis now,
-                   const delivery::ConsumerPositions& acks, StoredBacklog& stored) {
+// Divides the backlog, which ends at `end`, by the states of its records, and finds the first due
+// one.
+void count_states(const delivery::StoredState& state, const Counting& how, Offset end,
+                  StoredBacklog& stored) {
   BacklogFigures& figures = stored.figures;
   if (figures.backlog == 0) return;
-  Offset& first_due = figures.first_due.emplace(next_unacked(acks, figures.first_unacked));
-  const auto file = read_file(fs, join_path(directory, delivery::kHistoryFileName),
-                              delivery::kHistoryFileBytesMax);
-  if (!file) return;
-  const delivery::DecodedHistory decoded = delivery::decode_history(file.value());
-  if (decoded.identity != topic.value()) return;
-  const UnixMillis start = delivery::start_of_wait(decoded.written_at, now);
-  for (const delivery::DeliveryCount& count : decoded.history.counts) {
-    const UnixMillis due = count.wait_ms == 0
-                               ? std::min(start, now)
-                               : start.plus(static_cast<std::int64_t>(count.wait_ms));
-    const bool has_waited = count.deliveries == 0 || count.wait_ms > 0 || count.rescheduled;
-    if (count.offset == first_due && due <= now && has_waited) stored.delayed_until = due;
-    if (due <= now || count.offset < figures.first_unacked) continue;
-    figures.delayed = std::min(figures.delayed + 1, figures.backlog);
-    stored.next_due = std::min(due, stored.next_due.value_or(due));
-    if (count.offset == first_due) first_due = next_unacked(acks, first_due.next());
+  const auto is_in_backlog = [&](Offset offset) {
+    return offset >= figures.first_unacked && offset < end && !state.is_settled(offset);
+  };
+  const delivery::DeliveryHistory& history = state.history.history;
+  Offset first_due = state.next_unsettled(figures.first_unacked);
+  for (const delivery::DeliveryCount& count : history.counts) {
+    if (!is_in_backlog(count.offset)) continue;
+    const bool is_rejected = std::ranges::binary_search(history.rejections, count.offset, {},
+                                                        &delivery::Rejection::offset);
+    if (how.max_deliveries != 0 && (count.deliveries >= how.max_deliveries || is_rejected)) {
+      ++figures.exhausted;
+    } else if (count.wait_ms > 0) {
+      ++figures.delayed;
+      const UnixMillis due = how.now.plus(static_cast<std::int64_t>(count.wait_ms));
+      stored.next_due = std::min(due, stored.next_due.value_or(due));
+      if (count.offset == first_due) first_due = state.next_unsettled(first_due.next());
+    }
   }
-  if (figures.delayed == figures.backlog) figures.first_due.reset();
+  if (figures.delayed < figures.backlog) {
+    figures.first_due = first_due;
+    stored.delayed_until = end_of_wait(state.history, first_due, how.now);
+  }
+  stored.has_leases = state.has_leases();
+  stored.is_approximate = !state.problems().empty() || figures.exhausted > 0 ||
+                          (how.ordered && figures.delayed > 0) ||
+                          std::ranges::any_of(state.history.ended_ms_ago, is_in_backlog,
+                                              &std::pair<Offset, std::uint64_t>::first);
 }
 
 // `records` is the number of those from `first_unacked` on.
@@ -185,7 +200,7 @@ void correct_division(BacklogFigures& figures, std::uint64_t passed_bytes) {
 
 Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
                                           const Assignment& row, std::optional<Offset> start,
-                                          Tail tail, UnixMillis now) {
+                                          Tail tail, const Counting& how) {
   Offset settled_below{0};
   NARAD_TRY(std::vector<Segment> segments, list_segments(fs, directory, &settled_below));
   NARAD_TRY(const auto hwm, read_hwm(fs, directory));
@@ -193,21 +208,20 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
     return Error(Errc::data_loss, cat(directory, " holds another log than the metadata names"));
   }
   StoredBacklog stored;
-  stored.complete = hwm && hwm->clean;
+  const bool is_clean = hwm && hwm->clean;
+  stored.complete = is_clean;
   Offset end = std::max(hwm ? hwm->hwm : Offset(0), segments.back().base);
   if (!stored.complete && tail == Tail::scan) {
     NARAD_TRY(end, scan_tail(fs, segments.back(), end));
     stored.complete = true;
   }
-  delivery::ConsumerStateReport ignored;  // the next opening reports damaged files
-  NARAD_TRY(delivery::ConsumerPositions acks,
-            delivery::stored_positions(fs, directory, row.incarnation.value(), ignored));
   const Offset oldest = std::min(start.value_or(segments.front().base), end);
-  acks.frontier = std::max(acks.frontier, std::min(settled_below, oldest));
-  std::erase_if(acks.acked_ahead, [&](const auto& run) { return run.end <= acks.frontier; });
-  for (delivery::OffsetRun& run : acks.acked_ahead) run.begin = std::max(run.begin, acks.frontier);
-  stored.figures = count_unacked(acks, {oldest, end});
-  count_delayed(fs, directory, row.incarnation, now, acks, stored);
+  const delivery::StoredStateQuery query{row.incarnation.value(), std::min(settled_below, oldest),
+                                         how.now, how.setback};
+  NARAD_TRY(const delivery::StoredState state, delivery::read_stored_state(fs, directory, query));
+  stored.figures = count_unacked(state.positions, {oldest, end});
+  count_states(state, how, end, stored);
+  if (!is_clean && stored.figures.backlog > 0) stored.is_approximate = true;
   const Offset first = stored.figures.first_due.value_or(stored.figures.first_unacked);
   stored.first_is_remote = first < segments.front().base;
   stored.figures.segments = segments.size();

@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 
+#include "internal/core/model/clock_setback.h"
 #include "internal/core/model/topic.h"
 #include "pkg/env/fs.h"
 #include "pkg/seglog/view.h"
@@ -22,10 +23,10 @@ struct BacklogFigures {
   std::uint64_t in_flight = 0;
   Offset first_unacked{0};  // not below the oldest retained record
   std::uint64_t delayed = 0;
-  std::uint64_t exhausted = 0;  // 0 for a closed partition, which the dead-letter service opens
+  std::uint64_t exhausted = 0;
   // The first unacked record that is not delayed. Only a refresh of the tracker sets it.
   std::optional<Offset> first_due = {};
-  std::uint64_t behind_key = 0;      // 0 for a closed partition
+  std::uint64_t behind_key = 0;      // the files do not show it
   std::uint64_t frontier_bytes = 0;  // the part of `size_bytes` from `first_unacked` on
   std::uint64_t finished_bytes = 0;  // the part that settled messages take; an estimate
   // The segment with records on both sides of `first_unacked`, if there is one, and the size of the
@@ -50,10 +51,22 @@ struct StoredBacklog {
   bool first_is_remote = false;        // that record precedes the oldest file
   UnixMillis delayed_until{0};         // of that record, if it had a delay
   std::optional<UnixMillis> next_due;  // when the first of the delayed records becomes ready
+  bool has_leases = false;  // only an open partition knows when they end, and who holds them
+  // An open partition may know more: the delays that a crash has kept from being stored, the state
+  // that replaces damaged files, what waits behind a key, or the ages after a backoff.
+  bool is_approximate = false;
+};
+
+// What the states of the messages depend on, besides the files.
+struct Counting {
+  UnixMillis now{0};
+  ClockSetback setback = {};
+  std::uint32_t max_deliveries = 0;
+  bool ordered = false;
 };
 
 enum class Tail : std::uint8_t {
-  skip,  // reads only the directory and four files of consumer state and metadata
+  skip,  // reads only the directory, the stored high watermark and the consumer state
   scan,  // also reads the active segment if the log was not closed cleanly
 };
 
@@ -62,7 +75,7 @@ enum class Tail : std::uint8_t {
 // names.
 Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
                                           const Assignment& row, std::optional<Offset> start,
-                                          Tail tail, UnixMillis now = UnixMillis(0));
+                                          Tail tail, const Counting& how = {});
 
 // Returns the commit time of the first readable record at or above `offset` in the segment that
 // holds it, or nullopt if there is none. Reads that segment's frame headers up to the record.

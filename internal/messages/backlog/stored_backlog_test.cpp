@@ -22,7 +22,8 @@ TEST(StoredBacklog, WaitsDatedByAFasterClock_EndWhenTheyWouldInTheOpenPartition)
   const delivery::DeliveryHistory history{{{Offset(0), 1, 0}, {Offset(1), 1, 5'000}}, {}};
   ASSERT_TRUE(delivery::store_history(fs, directory, 7, history, now.plus(1'500)));
 
-  const StoredBacklog stored = read_stored_backlog(fs, directory, row, {}, Tail::skip, now).value();
+  const StoredBacklog stored =
+      read_stored_backlog(fs, directory, row, {}, Tail::skip, {now}).value();
   EXPECT_EQ(stored.figures.backlog, 2U);
   EXPECT_EQ(stored.figures.delayed, 1U) << "a record without a wait is ready";
   EXPECT_EQ(stored.next_due, now.plus(6'500));

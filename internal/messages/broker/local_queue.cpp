@@ -5,6 +5,7 @@
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/carry_state.h"
+#include "internal/storage/partitions/replicated_state.h"
 
 namespace narad::broker {
 
@@ -33,19 +34,8 @@ Task<Result<void>> await_watermark(Env& env, const storage::Pin& pin) {
 }
 
 Task<Result<void>> store_acks_of(const storage::Pin& pin) {
-  NARAD_CO_TRY(co_await pin->delivery->flush());
   const auto role = pin->role;
-  if (!role) co_return ok();
-  co_return co_await role->share_consumers(kShareTimeout);
-}
-
-Task<Result<void>> store_all_of(const storage::Pin& pin) {
-  delivery::StoredLeases& leases = pin->delivery->stored_leases();
-  const std::uint64_t store = leases.begin_full_store();
-  NARAD_CO_TRY(co_await pin->delivery->flush_history());
-  NARAD_CO_TRY(co_await store_acks_of(pin));
-  leases.forget_changes(store);
-  co_return ok();
+  co_return co_await storage::store_acks(*pin->delivery, role.get(), kShareTimeout);
 }
 
 Task<Result<void>> store_changes_of(Env& env, const storage::Pin& pin) {
@@ -55,7 +45,8 @@ Task<Result<void>> store_changes_of(Env& env, const storage::Pin& pin) {
     NARAD_CO_TRY(co_await leases.commit(Deadline::after(env, kShareTimeout)));
   }
   if (!leases.is_extended() || leases.changes().size() >= delivery::StoredLeases::kChangesMax) {
-    NARAD_CO_TRY(co_await store_all_of(pin));
+    const auto role = pin->role;
+    NARAD_CO_TRY(co_await storage::store_everything(*pin->delivery, role.get(), kShareTimeout));
   }
   pin->delivery->confirm_changes(made);
   co_return ok();

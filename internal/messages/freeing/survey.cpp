@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "internal/core/model/disk_space.h"
-#include "internal/storage/delivery/consumer_files.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
+#include "internal/storage/delivery/stored_state.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "pkg/seglog/closed_log.h"
 #include "pkg/seglog/file_source.h"
@@ -50,8 +50,10 @@ Result<LogFacts> facts_in_files(FileSystem& fs, const std::string& directory, In
   LogFacts log;
   take_view(log, closed.view, closed.view.hwm);
   log.active_since = closed.view.active.mtime;
-  delivery::ConsumerStateReport ignored;  // the next opening reports damaged files
-  NARAD_TRY(log.acks, delivery::stored_positions(fs, directory, topic.value(), ignored));
+  // The next opening reports damaged files.
+  NARAD_TRY(auto stored,
+            delivery::read_stored_state(fs, directory, {topic.value(), log.settled_below}));
+  log.acks = std::move(stored.positions);
   return log;
 }
 

@@ -4,8 +4,8 @@
 
 #include "internal/offline/fsck/segment_reader.h"
 #include "internal/offline/salvage/log_ends.h"
-#include "internal/storage/delivery/consumer_files.h"
 #include "internal/storage/delivery/journal/lease_format.h"
+#include "internal/storage/delivery/stored_state.h"
 #include "internal/storage/side_files/side_files.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
@@ -286,20 +286,17 @@ class PartitionCheck {
   // Every record that consumers have acked was committed.
   void read_consumer_position() {
     if (!copy_.incarnation) return;
-    delivery::ConsumerStateReport state;  // check_consumer_state() gives the details
+    // check_consumer_state() reports the problems of the files.
     const auto stored =
-        delivery::stored_positions(in_.fs, directory_, copy_.incarnation->value(), state);
+        delivery::read_stored_state(in_.fs, directory_, {copy_.incarnation->value()});
     if (!stored) {
       in_.report.unchecked(directory_, stored.error());
       return;
     }
-    acked_end_ = stored.value().frontier;
-    copy_.consumer_position = acked_end_;
-    for (const delivery::OffsetRun& run : stored.value().acked_ahead) {
-      copy_.acked_ahead += run.end.minus(run.begin);
-      acked_end_ = run.end;
-    }
-    acked_end_ = std::max(acked_end_, state.leases_reach);
+    copy_.consumer_position = stored.value().positions.frontier;
+    for (const delivery::OffsetRun& run : stored.value().positions.acked_ahead)
+      copy_.acked_ahead += run.count();
+    acked_end_ = stored.value().reach();
   }
 
   // A .sum file is not synced, so a crash may tear it.

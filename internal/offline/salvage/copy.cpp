@@ -6,8 +6,7 @@
 #include "internal/offline/salvage/tolerant_source.h"
 #include "internal/storage/datadir/data_dir.h"
 #include "internal/storage/datadir/names.h"
-#include "internal/storage/delivery/consumer_files.h"
-#include "internal/storage/delivery/journal/due_times.h"
+#include "internal/storage/delivery/stored_state.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/hwm.h"
@@ -45,8 +44,7 @@ class Describer {
     identify_log();
     sort_files();
     identify_partition();
-    read_acks();
-    read_due_times();
+    read_consumer_state();
     find_end();
     find_missing_segments();
     return std::move(copy_);
@@ -259,69 +257,54 @@ class Describer {
     }
   }
 
-  void read_acks() {
-    if (const Listing* source = listing()) {
-      copy_.acks = Acks{source->frontier, {}};
-      for (const AckedRun& run : source->acked_ahead) {
-        copy_.acks->ahead.push_back({run.begin.value(), run.end.value()});
-      }
-      return;
+  // Returns whether `consumer.offset` verifies. It names the topic's incarnation if nothing else
+  // does.
+  bool identify_by_acks() {
+    const auto bytes =
+        read_file(fs_, path_of(delivery::kSnapshotFileName), delivery::kConsumerFileBytesMax);
+    if (!bytes) return false;
+    const delivery::DecodedSnapshot snapshot = delivery::decode_snapshot(bytes.value());
+    const bool intact = snapshot.readability == delivery::Readability::intact;
+    if (intact && !copy_.incarnation) copy_.incarnation = Incarnation(snapshot.id.identity);
+    if (!copy_.incarnation) remark(path_of(delivery::kSnapshotFileName), snapshot.problem);
+    return intact && copy_.incarnation->value() == snapshot.id.identity;
+  }
+
+  void read_consumer_state() {
+    const Listing* source = listing();
+    const bool has_snapshot = source == nullptr && identify_by_acks();
+    // With this present time, all waits count from the history's own date.
+    const delivery::StoredStateQuery query{
+        .identity = copy_.incarnation.value_or(Incarnation(0)).value(),
+        .now = UnixMillis(0),
+        .tolerant = true};
+    const delivery::StoredState stored =
+        delivery::read_stored_state(fs_, copy_.directory, query).value();
+    copy_.remarks.insert(copy_.remarks.end(), stored.ack_problems.begin(),
+                         stored.ack_problems.end());
+    const bool journal_is_damaged = stored.journal.readability != delivery::Readability::intact;
+    for (const std::string& problem :
+         {stored.history.problem, journal_is_damaged ? stored.journal.problem : std::string()}) {
+      if (!problem.empty())
+        copy_.remarks.push_back(
+            cat(problem, "; rescheduled records may get their earlier due times"));
     }
-    const auto bytes = small_file(delivery::kSnapshotFileName, delivery::kConsumerFileBytesMax);
-    if (!bytes) return;
-    const delivery::DecodedSnapshot snapshot = delivery::decode_snapshot(*bytes);
-    const std::string path = path_of(delivery::kSnapshotFileName);
-    if (snapshot.readability != delivery::Readability::intact) {
-      return remark(path, snapshot.problem);
+    if (source != nullptr) {
+      set_acks(source->frontier, source->acked_ahead);
+    } else if (has_snapshot || stored.positions != delivery::ConsumerPositions()) {
+      set_acks(stored.positions.frontier, stored.positions.acked_ahead);
     }
-    if (!copy_.incarnation) copy_.incarnation = Incarnation(snapshot.id.identity);
-    if (copy_.incarnation->value() != snapshot.id.identity) {
-      return remark(path, "belongs to a different incarnation of the topic");
-    }
-    delivery::ConsumerStateReport report;
-    const auto stored =
-        delivery::stored_positions(fs_, copy_.directory, snapshot.id.identity, report);
-    if (!stored) return remark(path, cat("cannot be used: ", stored.error().text()));
-    copy_.remarks.insert(copy_.remarks.end(), report.unreadable.begin(), report.unreadable.end());
-    copy_.acks = Acks{stored.value().frontier, {}};
-    for (const delivery::OffsetRun& run : stored.value().acked_ahead) {
-      copy_.acks->ahead.push_back({run.begin.value(), run.end.value()});
+    const UnixMillis dated = stored.history.written_at;
+    for (const delivery::DeliveryCount& count : stored.history.history.counts) {
+      if (count.rescheduled)
+        copy_.rescheduled[count.offset] = {dated,
+                                           dated.plus(static_cast<std::int64_t>(count.wait_ms))};
     }
   }
 
-  // Returns whether a file with due times is usable, and otherwise adds a remark.
-  template <class Decoded>
-  bool has_due_times(std::string_view name, const Decoded& file) {
-    const bool intact = file.readability == delivery::Readability::intact;
-    const bool ours = !copy_.incarnation || copy_.incarnation->value() == file.identity;
-    if (!intact || !ours) {
-      remark(path_of(name),
-             cat(intact ? "belongs to a different incarnation of the topic" : file.problem,
-                 "; rescheduled records may get their earlier due times"));
-    }
-    return ours;  // a damaged file yields only what verifies
-  }
-
-  void read_due_times() {
-    delivery::DecodedHistory stored;
-    if (const auto bytes = small_file(delivery::kHistoryFileName, delivery::kHistoryFileBytesMax)) {
-      stored = delivery::decode_history(*bytes);
-      if (!has_due_times(delivery::kHistoryFileName, stored) ||
-          stored.readability != delivery::Readability::intact)
-        stored = {};
-    }
-    if (const auto bytes = small_file(delivery::kLeasesFileName, delivery::kConsumerFileBytesMax)) {
-      const delivery::DecodedLeases journal = delivery::decode_leases(*bytes, 0);
-      // With this present time, all waits count from `written_at`.
-      if (has_due_times(delivery::kLeasesFileName, journal))
-        delivery::add_due_times(stored.history, stored.written_at, journal.state.dues,
-                                UnixMillis(0));
-    }
-    for (const delivery::DeliveryCount& count : stored.history.counts) {
-      if (!count.rescheduled) continue;
-      copy_.rescheduled[count.offset] = {
-          stored.written_at, stored.written_at.plus(static_cast<std::int64_t>(count.wait_ms))};
-    }
+  void set_acks(Offset frontier, const auto& runs) {
+    copy_.acks = Acks{frontier, {}};
+    for (const auto& run : runs) copy_.acks->ahead.push_back({run.begin.value(), run.end.value()});
   }
 
   // Returns the offset below which this directory is known to have held every record.

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "internal/core/model/attributes.h"
-#include "internal/replication/replicas/consumer_copy.h"
+#include "internal/storage/delivery/stored_state.h"
 
 namespace narad::replication {
 namespace {
@@ -70,10 +70,13 @@ Task<bool> has_expired_here(Context& context, std::shared_ptr<Partition> log, Of
   if (terms.retention_ms > 0 && now.value() - last.value() > terms.retention_ms &&
       !carried_from(newest.attributes))
     co_return true;
-  auto job = [&fs = context.env.fs, directory = log->directory(), incarnation = log->incarnation(),
-              now] { return read_consumers(fs, directory, incarnation, now); };
+  auto job = [&fs = context.env.fs, directory = log->directory(),
+              query =
+                  delivery::StoredStateQuery{log->incarnation().value(), log->settled_below()}] {
+    return delivery::read_stored_state(fs, directory, query);
+  };
   const auto stored = co_await blocking(context.env, "follower consumer state", std::move(job));
-  co_return stored&& stored.value().copy.positions.frontier >= end;
+  co_return stored.has_value() && stored.value().positions.frontier >= end;
 }
 
 }  // namespace narad::replication

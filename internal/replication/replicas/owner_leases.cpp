@@ -5,6 +5,8 @@
 
 #include "internal/replication/replicas/owner.h"
 
+#include "internal/storage/partitions/replicated_state.h"
+
 namespace narad::replication {
 
 delivery::LeaseVersion Owner::confirmed_leases() const {
@@ -47,10 +49,7 @@ Task<void> Owner::begin_leases() {
   progress_.notify_all();
   // Each owner inherits the changes in the journal, so they would add up.
   if (stored_leases_.changes().size() < delivery::StoredLeases::kChangesMax) co_return;
-  const std::uint64_t store = stored_leases_.begin_full_store();
-  if (co_await delivery_->flush_history() && co_await delivery_->flush() &&
-      co_await share_consumers(2 * context_.options.silence))
-    stored_leases_.forget_changes(store);
+  (void)co_await storage::store_everything(*delivery_, this, 2 * context_.options.silence);
 }
 
 void Owner::leases_writing() {

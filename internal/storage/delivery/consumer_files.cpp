@@ -210,24 +210,10 @@ Result<void> ConsumerFiles::add_to_journal(const Bytes& entry) {
   return journal_->datasync();
 }
 
-Result<ConsumerPositions> stored_positions(FileSystem& fs, std::string directory,
-                                           std::uint64_t identity, ConsumerStateReport& report) {
-  NARAD_TRY(const DecodedLeases leases, read_leases(fs, directory, identity));
-  NARAD_TRY(ConsumerPositions positions,
-            ConsumerFiles::read(fs, std::move(directory), identity, report));
-  report.leases_reach = reach_of(leases.state);
-  if (report.leases_reach == Offset(0)) return positions;
-  positions.frontier = std::max(positions.frontier, leases.state.positions.frontier);
-  add_runs(positions, leases.state.positions.acked_ahead);
-  return positions;
-}
-
-Result<Offset> acked_end(FileSystem& fs, std::string directory, std::uint64_t identity) {
-  ConsumerStateReport report;
-  NARAD_TRY(const ConsumerPositions positions,
-            stored_positions(fs, std::move(directory), identity, report));
-  const auto& runs = positions.acked_ahead;
-  return std::max(report.leases_reach, runs.empty() ? positions.frontier : runs.back().end);
+void add_positions(ConsumerPositions& positions, const ConsumerPositions& more) {
+  if (more.frontier <= positions.frontier && more.acked_ahead.empty()) return;
+  positions.frontier = std::max(positions.frontier, more.frontier);
+  add_runs(positions, more.acked_ahead);
 }
 
 Result<ConsumerStateReport> clamp_consumer_state(FileSystem& fs, std::string directory,

@@ -29,7 +29,6 @@ struct ConsumerStateReport {
   // Positions at or above the HWM were discarded, and the rest was stored before open() returned.
   bool clamped = false;
   Offset frontier_before{0};  // as stored, before the clamp
-  Offset leases_reach{0};  // from stored_positions(): the end of what `consumer.leases` refers to
 };
 
 // The two files of one partition. Every call blocks: use it inside jobs, one at a time.
@@ -47,8 +46,8 @@ class ConsumerFiles {
   // with unavailable for a file with an unknown version. REQUIRES: nobody else writes the files.
   static Result<Opened> open(FileSystem& fs, std::string directory, std::uint64_t identity,
                              Offset hwm);
-  // Returns the state as it is stored, and describes unusable files in `report`. Changes nothing,
-  // so it may run beside a writer. Errors are as for open().
+  // Returns what these two files hold, and describes unusable ones in `report`. Changes nothing, so
+  // it may run beside a writer. Errors are as for open(). stored_state.h has the whole state.
   static Result<ConsumerPositions> read(FileSystem& fs, std::string directory,
                                         std::uint64_t identity, ConsumerStateReport& report);
 
@@ -87,13 +86,8 @@ struct ConsumerFiles::Opened {
   ConsumerStateReport report;
 };
 
-// Like ConsumerFiles::read(), with the settlements in `consumer.leases`.
-Result<ConsumerPositions> stored_positions(FileSystem& fs, std::string directory,
-                                           std::uint64_t identity, ConsumerStateReport& report);
-
-// Returns one past the highest acked or leased offset in the stored state. All records below it
-// were once committed. Changes nothing; errors are as for ConsumerFiles::open().
-Result<Offset> acked_end(FileSystem& fs, std::string directory, std::uint64_t identity);
+// Adds what `more` has as settled.
+void add_positions(ConsumerPositions& positions, const ConsumerPositions& more);
 
 // Clamps the stored state to `hwm` without keeping it open. Call it whenever a partition is opened,
 // before its HWM can rise: the first consume, which also clamps, may come too late.

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "internal/storage/delivery/offsets_for_test.h"
+#include "internal/storage/delivery/stored_state.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 #include "pkg/sim/rng.h"
@@ -224,16 +225,16 @@ TEST(ConsumerFiles, JournalNotWhole_IsToldFromATornEnd) {
 
 TEST(AckedEnd, IsAboveEveryAckAndChangesNothing) {
   auto fs = disk();
-  EXPECT_EQ(acked_end(*fs, kStateDirectory, kIdentity).value(), Offset(0));
+  EXPECT_EQ(read_stored_state(*fs, kStateDirectory, {kIdentity}).value().reach(), Offset(0));
   {
     auto opened = open(*fs);
     ASSERT_TRUE(opened.files->snapshot({Offset(10), {run(20, 22)}}));
-    EXPECT_EQ(acked_end(*fs, kStateDirectory, kIdentity).value(), Offset(22));
+    EXPECT_EQ(read_stored_state(*fs, kStateDirectory, {kIdentity}).value().reach(), Offset(22));
     ASSERT_TRUE(opened.files->append({run(30, 31)}));
   }
   const auto before = fs->digest();
-  EXPECT_EQ(acked_end(*fs, kStateDirectory, kIdentity).value(), Offset(31));
-  EXPECT_EQ(acked_end(*fs, kStateDirectory, kIdentity + 1).value(), Offset(0))
+  EXPECT_EQ(read_stored_state(*fs, kStateDirectory, {kIdentity}).value().reach(), Offset(31));
+  EXPECT_EQ(read_stored_state(*fs, kStateDirectory, {kIdentity + 1}).value().reach(), Offset(0))
       << "another incarnation";
   EXPECT_EQ(fs->digest(), before);
 }

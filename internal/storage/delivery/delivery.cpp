@@ -9,8 +9,8 @@
 #include "internal/storage/delivery/delivery_state.h"
 #include "internal/storage/delivery/fair/fair_selector.h"
 #include "internal/storage/delivery/journal/aged_leases.h"
-#include "internal/storage/delivery/journal/due_times.h"
 #include "internal/storage/delivery/ordered/key_selector.h"
+#include "internal/storage/delivery/stored_state.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -67,35 +67,12 @@ struct LoadedFiles {
   DecodedLeases leases;
 };
 
-// Converts the dates from before the setback, and shortens the history's waits accordingly. Returns
-// whether a wait had such a date.
-bool convert_dates(LoadedHistory& loaded, LeaseState& leases, const ClockSetback& setback,
-                   UnixMillis now) {
-  const UnixMillis written = setback.convert(loaded.written_at, now);
-  // Reading the file has subtracted the time since its own date.
-  const UnixMillis subtracted_from = std::max(std::min(loaded.written_at, now), written);
-  const auto passed_ms = static_cast<std::uint64_t>(subtracted_from.minus(written));
-  for (DeliveryCount& count : loaded.history.counts)
-    count.wait_ms -= std::min(count.wait_ms, passed_ms);
-  bool converted = std::exchange(loaded.written_at, written) != written;
-  for (StoredDue& due : leases.dues) {
-    const UnixMillis since = setback.convert(due.since, now);
-    converted = std::exchange(due.since, since) != since || converted;
-  }
-  for (StoredLease& lease : leases.leases) lease.since = setback.convert(lease.since, now);
-  return converted;
-}
-
 Result<LoadedFiles> load_files(FileSystem& fs, const std::string& directory, std::uint64_t identity,
                                Offset hwm, UnixMillis now, const ClockSetback& setback) {
   NARAD_TRY(auto acks, ConsumerFiles::open(fs, directory, identity, hwm));
   NARAD_TRY(auto history, load_history(fs, directory, identity, hwm, now));
   NARAD_TRY(auto leases, load_leases(fs, directory, identity, hwm));
-  const bool converted = convert_dates(history, leases.state, setback, now);
-  add_due_times(history.history, history.written_at, leases.state.dues, now);
-  // The waits now count from the present by the earlier clock too. If the clock returns to that
-  // time, ClockSteps must not subtract the step.
-  if (converted) history.written_at = std::max(history.written_at, now.plus(setback.by_ms));
+  merge_waits(history, leases.state, setback, now);
   return LoadedFiles{std::move(acks), std::move(history), std::move(leases)};
 }
 

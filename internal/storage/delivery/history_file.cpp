@@ -16,6 +16,8 @@ void count_waits_from(LoadedHistory& loaded, UnixMillis now) {
     if (count.wait_ms <= passed_ms &&
         (count.rescheduled || (count.deliveries > 0 && count.wait_ms > 0)))
       loaded.ended_ms_ago.emplace_back(count.offset, passed_ms - count.wait_ms);
+    else if (count.wait_ms <= passed_ms && count.wait_ms > 0)
+      loaded.undelayed_ms_ago.emplace_back(count.offset, passed_ms - count.wait_ms);
     count.wait_ms = wait_ms_at(count.wait_ms, loaded.written_at, now);
   }
   if (start_of_wait(loaded.written_at, now) > now) loaded.written_at = now;
@@ -45,7 +47,7 @@ Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
     out.problem = cat(path, " ", decoded.problem);
     return out;
   }
-  if (decoded.identity != identity) {
+  if (identity != 0 && decoded.identity != identity) {
     out.problem = cat(path, " belongs to a different incarnation of this topic");
     return out;
   }

@@ -21,10 +21,13 @@ struct LoadedHistory {
   // The records whose backoffs or new due times are over, with the time since then. A wait that was
   // over when the file was written counts as having ended then.
   std::vector<std::pair<Offset, std::uint64_t>> ended_ms_ago = {};
+  // The same for the delays in the attributes of records. A later entry of either list overrides an
+  // earlier one.
+  std::vector<std::pair<Offset, std::uint64_t>> undelayed_ms_ago = {};
 };
 
-// Returns the history stored for `identity` in `directory`. Changes nothing. Fails only for a file
-// with an unknown version, with unavailable.
+// Returns the history stored for `identity`, or for any if that is 0. Changes nothing. Fails only
+// for a file with an unknown version, with unavailable.
 Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
                                    std::uint64_t identity, UnixMillis now);
 // The same for the file's only writer. It removes the remains of an interrupted write, and the

@@ -8,6 +8,7 @@
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/deduplication/deduplicator.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
+#include "internal/storage/delivery/stored_state.h"
 #include "internal/storage/partitions/confirmed_leases.h"
 #include "internal/storage/partitions/old_logs.h"
 #include "internal/storage/partitions/record_source.h"
@@ -488,8 +489,9 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
                    {"topic", id.topic}, {"path", quarantined});
   }
 
-  auto acked = [&fs = env_.fs, directory, identity = row.incarnation.value()] {
-    return delivery::acked_end(fs, directory, identity);
+  auto acked = [&fs = env_.fs, directory, identity = row.incarnation.value()]() -> Result<Offset> {
+    NARAD_TRY(const auto stored, delivery::read_stored_state(fs, directory, {identity}));
+    return stored.reach();
   };
   auto durable_below = co_await blocking(env_, "consumer state", std::move(acked));
   if (!durable_below) co_return durable_below.error().with_context(to_string(id));

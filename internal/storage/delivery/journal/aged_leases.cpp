@@ -52,9 +52,9 @@ std::optional<Nanos> AgedLeases::time_left(const StoredLease& lease) const {
   using std::chrono::milliseconds;
   // The delivery counts are newer than the journal, and may hold a backoff.
   const std::uint32_t ended =
-      table_.retry_of(lease.offset).value_or(RetryIndex::Entry()).deliveries +
-      table_.uncounted(lease.offset);
-  if (ended >= lease.deliveries + lease.uncounted) return std::nullopt;
+      table_.retry_of(lease.offset).value_or(RetryIndex::Entry()).deliveries;
+  if (is_outdated(lease, {.deliveries = ended, .uncounted = table_.uncounted(lease.offset)}))
+    return std::nullopt;
   const UnixMillis now = state_.env.clock.wall_millis();
   // It is negative if a slightly faster clock has dated the lease.
   const milliseconds outage(now.value() - start_of_wait(lease.since, now).value());

@@ -11,6 +11,10 @@ bool is_outdated(const StoredDue& due, const DeliveryCount& known) {
   return known.deliveries + known.uncounted > due.count.deliveries + due.count.uncounted;
 }
 
+bool is_outdated(const StoredLease& lease, const DeliveryCount& known) {
+  return known.deliveries + known.uncounted >= lease.deliveries + lease.uncounted;
+}
+
 std::uint64_t millis_between(UnixMillis from, UnixMillis to) {
   return static_cast<std::uint64_t>(std::max(from, to).value()) -
          static_cast<std::uint64_t>(from.value());

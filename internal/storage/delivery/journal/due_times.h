@@ -7,6 +7,8 @@ namespace narad::delivery {
 
 // Whether a consumer has had the record since it was rescheduled.
 bool is_outdated(const StoredDue& due, const DeliveryCount& known);
+// Whether the lease has been counted as ended.
+bool is_outdated(const StoredLease& lease, const DeliveryCount& known);
 // Returns 0 if `to` is the earlier one. Any date from a file is safe.
 std::uint64_t millis_between(UnixMillis from, UnixMillis to);
 // Returns when a wait began, given the date `since` that this or another node has stored. The other
