@@ -5,7 +5,6 @@
 
 #include "internal/core/model/feature_level.h"
 #include "internal/node/node_impl.h"
-#include "internal/storage/delivery/journal/stored_leases.h"
 
 namespace narad::node {
 
@@ -78,8 +77,8 @@ api::Readiness Node::Impl::readiness() const {
   }
   if (partitions) {
     for (const auto& partition : partitions->open_now()) {
-      if (const auto free = partition->delivery->stored_leases().check_not_blocked(); !free)
-        r.waiting_for.push_back(cat("leases: ", free.error().text()));
+      if (const std::optional<Error> why = partition->standing().blocked)
+        r.waiting_for.push_back(cat("leases: ", why->text()));
       if (partition->log->latched()) {
         r.waiting_for.push_back(
             cat("partition ", to_string(partition->id), ": ", partition->log->latched_text()));

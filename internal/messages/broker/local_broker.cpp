@@ -6,13 +6,13 @@
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/store_errors.h"
 #include "internal/storage/deduplication/deduplicator.h"
-#include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/upload_lag.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
 namespace narad::broker {
 
+using storage::is_being_rebuilt;
 using storage::MoveState;
 using storage::Purpose;
 
@@ -27,13 +27,6 @@ constexpr Nanos kTakesExhaustedFor = std::chrono::minutes(1);
 constexpr Nanos kAssignmentWaitMax = std::chrono::milliseconds(200);
 // The limit on keys and payloads for take_exhausted(), whose records must fit one commit call.
 constexpr std::uint64_t kExhaustedBytes = 4u << 20;
-
-// Whether the partition was reset from the object store, and its log, which ends at `end`, does not
-// include the records there yet.
-bool is_being_rebuilt(const Assignment& row, Offset end = Offset(0)) {
-  return row.remote.active() && end == Offset(0) &&
-         (row.remote.version < row.reset_id || row.remote.end > end);
-}
 
 PartitionStat with_records_in_store(PartitionStat stat, const RemoteLog& remote) {
   stat.oldest_offset = remote.start;
@@ -130,7 +123,7 @@ storage::Standing LocalBroker::standing(const metastore::TopicRow& row, const To
   const Assignment& asked = row.assignments[id.partition.value()];
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRow* current = view->topics.find(id.topic);
-  storage::Standing out;
+  storage::Standing out = open != nullptr ? open->standing() : storage::Standing();
   if (current == nullptr || current->topic.incarnation != row.topic.incarnation) {
     out.move = MoveState::gone;
     return out;
@@ -140,7 +133,6 @@ storage::Standing LocalBroker::standing(const metastore::TopicRow& row, const To
   // After a move between two disks, this node is still the owner.
   out.replaced = current->assignments[id.partition.value()].owned_by_move !=
                  (open != nullptr ? open->by_move : asked.owned_by_move);
-  out.handing_over = open != nullptr && open->role && !open->role->grants_leases();
   if (asked.remote.active() && (open != nullptr || !asked.used))
     out.rebuilding = is_being_rebuilt(asked, open != nullptr ? open->log->view()->hwm : Offset(0));
   out.paused = current->topic.paused;
@@ -165,18 +157,17 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, row.topic.incarnation, storage::OpenFor::read));
-  if (const auto role = pin->role;
-      (leases || purpose == Purpose::settle) && role && role->doubts_consumers())
+  storage::Standing now = standing(row, id, pin.shared().get());
+  if (storage::awaits_consumers(purpose, now)) {
+    const auto role = pin->role;
     co_await role->gather_consumers();
-  const storage::Standing now = standing(row, id, pin.shared().get());
-  // The freeze of a move has ended without a new owner.
-  if (!assignment.replicated() && now.move == MoveState::open && !now.replaced)
-    pin->delivery->stored_leases().unseal();
+    now = standing(row, id, pin.shared().get());
+  }
   NARAD_CO_TRY(const bool may, storage::may_serve(purpose, now));
   if (!may) co_return std::optional<storage::Pin>();
   if (leases && assignment.remote.acked != Offset(0))
     (void)pin->delivery->purge(assignment.remote.acked);
-  if (purpose != Purpose::inspect) apply_settings(*pin->delivery, row.topic);
+  if (purpose != Purpose::read) apply_settings(*pin->delivery, row.topic);
   co_return std::optional(std::move(pin));
 }
 
@@ -187,9 +178,6 @@ Task<Result<LocalBroker::Queue>> LocalBroker::open_queue(TopicPartition id, Inca
   if (owner != node_id_)
     co_return Error(Errc::not_owner, cat("the partition is owned by node ", owner));
   NARAD_CO_TRY(auto pin, co_await open_for(Purpose::inspect, *topic, id));
-  if (const auto role = pin ? (*pin)->role : nullptr; role && role->doubts_consumers())
-    co_await role->gather_consumers();
-  if (pin) apply_settings(*(*pin)->delivery, topic->topic);
   if (const auto role = pin ? (*pin)->role : nullptr; role && watermark == Watermark::current) {
     NARAD_CO_TRY(co_await role->wait_until_shared());
   }
@@ -313,10 +301,9 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
   const storage::Pin& pin = *opened.value();
   options.caps = caps_of(row->topic);
   // Checked when leases are taken, so that a freeze that began meanwhile counts.
-  options.may_lease = [this, purpose, &row, &pin, call = options.call] {
-    if (revoked_calls_.contains(call) || pin->delivery->stored_leases().is_sealed()) return false;
-    const auto may = storage::may_serve(purpose, standing(*row, pin->id, pin.shared().get()));
-    return may && may.value();
+  options.may_lease = [this, purpose, &row, &pin, call = options.call]() -> Result<bool> {
+    if (revoked_calls_.contains(call)) return false;
+    return storage::may_serve(purpose, standing(*row, pin->id, pin.shared().get()));
   };
   Unsent unsent{.env = env_, .broker = *this, .topic = row->topic, .partition = id.partition};
   options.stranded = &unsent.leases;
@@ -343,7 +330,7 @@ Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
                                                               Incarnation incarnation,
                                                               Offset offset) {
   NARAD_CO_TRY(auto topic, row(id, incarnation));
-  NARAD_CO_TRY(const auto pin, co_await open_for(Purpose::inspect, *topic, id));
+  NARAD_CO_TRY(const auto pin, co_await open_for(Purpose::read, *topic, id));
   if (!pin || offset >= (*pin)->log->hwm()) co_return std::optional<StoredRecord>();
   auto batch = co_await (*pin)->log->read(offset, 1, 0);
   if (!batch) {
@@ -381,7 +368,7 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   stat.owner_node = assignment.owner_node;
   stat.segments = 1;  // the API reports one segment even for an unused partition
   stat.consumers.emplace();
-  const auto opened = co_await open_for(Purpose::inspect, *row, id);
+  const auto opened = co_await open_for(Purpose::read, *row, id);
   if (!opened && opened.error().has(storage::kRebuilding))
     co_return with_records_in_store(stat, assignment.remote);
   if (!opened) co_return opened.error();
@@ -389,7 +376,7 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   const storage::Pin& pin = *opened.value();
   // Until the followers' acks are merged, a damaged consumer state makes the backlog too high.
   if (const auto role = pin->role;
-      role && role->doubts_consumers() && pin->delivery->stats().state_unreadable_total > 0)
+      pin->standing().doubts_consumers && pin->delivery->stats().state_unreadable_total > 0)
     co_await role->gather_consumers();
   const seglog::LogStats log = pin->log->stats().log;
   stat.segments = log.segments;

@@ -4,7 +4,6 @@
 #include <iterator>
 
 #include "internal/messages/broker/local_broker.h"
-#include "internal/storage/delivery/journal/stored_leases.h"
 
 namespace narad::broker {
 namespace {
@@ -26,7 +25,7 @@ LocalBroker::Offers LocalBroker::offers_of(const metastore::TopicRow& row) {
       apply_settings(consumers, row.topic);
       const FairOffer offer = consumers.fair_offer(caps_of(row.topic));
       if (!consumers.is_offer_prepared()) offers.unprepared.push_back(id.partition);
-      if (!consumers.stored_leases().is_sealed()) {
+      if (storage::may_serve(storage::Purpose::lease, open->standing()).value_or(true)) {
         offers.sources.push_back({id.partition.value(), offer});
         add_offer(offers.best, offer);
       }

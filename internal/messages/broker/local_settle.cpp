@@ -43,7 +43,6 @@ Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery&
 Result<void> LocalBroker::check_settling(const metastore::TopicRow& row,
                                          const storage::Pin& pin) const {
   delivery::StoredLeases& leases = pin->delivery->stored_leases();
-  if (leases.is_sealed()) return storage::changing_owner();
   // A freeze lists the leases for the next owner once it has waited for them.
   const bool is_listed =
       leases.is_ordered() || (leases.is_extended() && !pin->delivery->waits_for_leases());

@@ -98,6 +98,13 @@ OwnLog Owner::own_log() const {
   return own;
 }
 
+void Owner::describe(storage::Standing& standing) const {
+  standing.handing_over = core_.handing() != Handing::no;
+  standing.hung = context_.hangs.doubts_ownership();
+  standing.lacks_acks = lacks_acks_;
+  standing.doubts_consumers = doubts_consumers_;
+}
+
 bool Owner::busy() const { return changing_disks_ || core_.busy(own_log()); }
 
 Task<Result<void>> Owner::wait_until_shared() {

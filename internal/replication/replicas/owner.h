@@ -37,12 +37,9 @@ class Owner final : public storage::ReplicaRole,
 
   Task<Result<void>> wait_until_shared() override;
   Task<Result<void>> share_consumers(Nanos timeout) override;
-  bool doubts_consumers() const override { return doubts_consumers_; }
+  void describe(storage::Standing& standing) const override;
   Task<void> gather_consumers() override;
   std::string why_waiting() const override { return core_.refusal(); }
-  bool grants_leases() const override {
-    return core_.handing() == Handing::no && !lacks_acks_ && !context_.hangs.doubts_ownership();
-  }
   void call_followers() override;
   bool busy() const override;
   Task<void> stop() override;

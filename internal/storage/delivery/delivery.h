@@ -92,8 +92,8 @@ struct ConsumeOptions {
   Nanos visibility = std::chrono::seconds(30);
   LeaseCaps caps;
   // If set, called before each attempt to take leases. When it returns false, consume() takes none
-  // and returns no records.
-  std::function<bool()> may_lease;
+  // and returns no records. When it fails, so does consume().
+  std::function<Result<bool>()> may_lease;
   // Lease exhausted records for `visibility` instead (LeaseTable::reserve_exhausted).
   bool exhausted = false;
   ReceiveAttempt attempt;  // counts only in an ordered partition
@@ -102,6 +102,8 @@ struct ConsumeOptions {
   std::vector<Lease>* stranded = nullptr;
   FairTerms fair;  // count only in a fair partition
   HolderPtr holder;
+
+  Result<bool> ask_gate() const { return may_lease ? may_lease() : true; }
 };
 
 // An observer reads keys only while that needs neither the object store nor scarce memory.

@@ -128,13 +128,13 @@ Task<Result<ConsumeResult>> ConsumeCall::run(std::shared_ptr<Delivery> self, Del
     if (call.stored_ != nullptr) {
       NARAD_CO_TRY(
           co_await call.stored_->journal().ready(Deadline::after(me.env, kLeaseCommitTimeout)));
-      NARAD_CO_TRY(call.stored_->check_not_blocked());
     }
     if (!options.exhausted && me.selector->needs_preparing()) {
       NARAD_CO_TRY(co_await me.selector->prepare(options.records_max));
     }
     if (me.closing) co_return me.closing_error();
-    if (options.may_lease && !options.may_lease()) break;
+    NARAD_CO_TRY(const bool may_lease, options.ask_gate());
+    if (!may_lease) break;
     if (me.source->bounds().hwm < me.table.position_end()) {
       NARAD_CO_TRY(co_await go_back_to_hwm(me));
     }
@@ -151,7 +151,8 @@ Task<Result<ConsumeResult>> ConsumeCall::run(std::shared_ptr<Delivery> self, Del
     // Records may remain when the attempts run out, so make offer() wake waiters again.
     if (round + 1 == kRoundsMax) me.offered = 0;
   }
-  // The final entry must have exactly the leases that consumers get.
+  // The gate refuses a sealed partition, but a seal may have come during the read. The final entry
+  // must have exactly the leases that consumers get.
   if (me.stored_leases->is_sealed() && !options.exhausted &&
       out.records.size() != (call.stored_ != nullptr ? call.taken_ : 0))
     co_return Error(Errc::not_owner, "the partition is changing its owner");

@@ -265,6 +265,7 @@ class LeaseTable {
   void revoke(Nanos now, const Revocation& unseen);
   // No lease expires between these two calls. Afterwards each has left_after_outage().
   void suspend_expiry(Nanos now);
+  bool is_expiry_suspended() const { return suspended_at_.has_value(); }
   void resume_expiry(Nanos now);
   // Returns the rest of a lease, as resume_expiry() would make it.
   Nanos time_left(Nanos now, Nanos expiry) const;

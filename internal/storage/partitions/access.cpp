@@ -34,21 +34,35 @@ Result<bool> may_serve(Purpose purpose, const Standing& standing) {
   const MoveState move = standing.move;
   if (purpose == Purpose::commit) return unless_moved(move);
   if (purpose == Purpose::settle || purpose == Purpose::settle_stored) {
-    if (move != MoveState::frozen) return unless_moved(move);
-    if (purpose == Purpose::settle_stored) return changing_owner();
+    if (move != MoveState::open && move != MoveState::frozen) return unless_moved(move);
+    if (standing.sealed || (move == MoveState::frozen && purpose == Purpose::settle_stored))
+      return changing_owner();
     return true;
   }
   // It must not look empty meanwhile.
   if (standing.rebuilding) return store_failure(kRebuildingText).with_reason(kRebuilding);
-  if (purpose == Purpose::inspect) return true;
+  if (purpose == Purpose::inspect || purpose == Purpose::read) return true;
 
   // Otherwise the next owner might not learn of the lease or the change.
-  const bool stays = move == MoveState::open && !standing.replaced && !standing.handing_over;
+  const bool stays = move == MoveState::open && !standing.replaced && !standing.handing_over &&
+                     !standing.hung && !standing.lacks_acks;
   if (purpose == Purpose::change) return stays ? Result<bool>(true) : changing_owner();
   // Unlike a freeze, the wait for a first leader may take long.
   if (move == MoveState::gone || (move == MoveState::unconfirmed && !standing.has_leader))
     return unless_moved(move);
-  return stays && !(standing.paused && purpose == Purpose::lease);
+  if (!stays || standing.sealed) return false;
+  if (purpose == Purpose::dead_letter) return true;
+  if (standing.paused) return false;
+  return standing.blocked ? Result<bool>(*standing.blocked) : true;
+}
+
+bool awaits_consumers(Purpose purpose, const Standing& standing) {
+  return standing.doubts_consumers && purpose != Purpose::commit && purpose != Purpose::read;
+}
+
+bool is_being_rebuilt(const Assignment& row, Offset end) {
+  return row.remote.active() && end == Offset(0) &&
+         (row.remote.version < row.reset_id || row.remote.end > end);
 }
 
 }  // namespace narad::storage

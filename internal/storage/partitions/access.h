@@ -3,9 +3,11 @@
 // part through MoveGate, and replication through ReplicaRole (partitions.h). The answer can change
 // during any co_await, so ask again directly before acting. Pure.
 #include <cstdint>
+#include <optional>
 #include <string_view>
 
 #include "internal/core/model/names.h"
+#include "internal/core/model/topic.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 
@@ -18,7 +20,8 @@ enum class Purpose : std::uint8_t {
   settle,         // end or extend a lease in memory
   settle_stored,  // the same for a stored lease, which a freeze has listed for the next owner
   change,         // settle or reschedule records without a lease
-  inspect,        // read records and statistics
+  inspect,        // read records with their states
+  read,           // read records by their offsets, or statistics
 };
 
 // What the protocol for moves of one copy says about this node's ownership.
@@ -33,10 +36,20 @@ struct Standing {
   MoveState move = MoveState::open;
   bool has_leader = true;     // this node has caught up with a leader since it started
   bool replaced = false;      // the ownership under which it was opened has ended
-  bool handing_over = false;  // see ReplicaRole::grants_leases()
-  bool rebuilding = false;    // after a reset, its log lacks the records in the object store
-  bool paused = false;        // the topic's deliveries
+  bool handing_over = false;  // a follower is about to become the owner
+  bool hung = false;  // the process hung for so long that another node may have become the owner
+  bool lacks_acks = false;  // its consumer state was damaged, and no follower has replaced it yet
+  bool doubts_consumers = false;  // a follower may have a better consumer state
+  bool sealed = false;  // its leases are in a final entry of the journal, for the next owner
+  // It is ordered and has lost its leases, so consumers may still hold its keys.
+  std::optional<Error> blocked = {};
+  bool rebuilding = false;  // after a reset, its log lacks the records in the object store
+  bool paused = false;      // the topic's deliveries
 };
+
+// Whether the partition was reset from the object store, and its log, which ends at `end`, does not
+// include the records there yet.
+bool is_being_rebuilt(const Assignment& row, Offset end = Offset(0));
 
 // Marks the error for a partition that is being rebuilt.
 inline constexpr ErrorReason kRebuilding{"rebuilding"};
@@ -46,6 +59,8 @@ inline constexpr std::string_view kRebuildingText =
 // Returns false only for the two kinds of lease: the partition then has no record to give, and
 // wakes its consumers when that changes. Errors: not_owner (find the owner again) and unavailable.
 Result<bool> may_serve(Purpose purpose, const Standing& standing);
+// Whether the request first waits for ReplicaRole::gather_consumers().
+bool awaits_consumers(Purpose purpose, const Standing& standing);
 // The errors for a partition that has another owner, and for one that may have another soon.
 Error new_owner();
 Error changing_owner();

@@ -8,12 +8,14 @@ namespace narad::storage {
 namespace {
 
 // One letter for each purpose, in the order of the enumeration: y for yes, n for no record now, U
-// for unavailable, O for not the owner, and R for being rebuilt.
+// for unavailable, O for not the owner, and R for being rebuilt. A w
+// comes before it if the request first waits for the consumer state of the followers.
 std::string answers(const Standing& standing) {
   std::string letters;
   for (const Purpose purpose :
        {Purpose::commit, Purpose::lease, Purpose::dead_letter, Purpose::settle,
-        Purpose::settle_stored, Purpose::change, Purpose::inspect}) {
+        Purpose::settle_stored, Purpose::change, Purpose::inspect, Purpose::read}) {
+    if (awaits_consumers(purpose, standing)) letters += 'w';
     const Result<bool> may = may_serve(purpose, standing);
     if (may) {
       letters += may.value() ? 'y' : 'n';
@@ -27,22 +29,28 @@ std::string answers(const Standing& standing) {
 }
 
 TEST(Access, EachStanding_AllowsWhatItsRowSays) {
-  EXPECT_EQ(answers({}), "yyyyyyy");
-  EXPECT_EQ(answers({.has_leader = false}), "yyyyyyy");
-  EXPECT_EQ(answers({.paused = true}), "ynyyyyy");
-  EXPECT_EQ(answers({.handing_over = true}), "ynnyyOy");
-  EXPECT_EQ(answers({.replaced = true}), "ynnyyOy");
-  EXPECT_EQ(answers({.rebuilding = true}), "yRRyyRR");
-  EXPECT_EQ(answers({.move = MoveState::frozen}), "UnnyOOy");
-  EXPECT_EQ(answers({.move = MoveState::frozen, .has_leader = false}), "UnnyOOy");
-  EXPECT_EQ(answers({.move = MoveState::unconfirmed}), "UnnUUOy");
-  EXPECT_EQ(answers({.move = MoveState::unconfirmed, .has_leader = false}), "UUUUUOy");
-  EXPECT_EQ(answers({.move = MoveState::gone}), "OOOOOOy");
+  EXPECT_EQ(answers({}), "yyyyyyyy");
+  EXPECT_EQ(answers({.has_leader = false}), "yyyyyyyy");
+  EXPECT_EQ(answers({.paused = true}), "ynyyyyyy");
+  EXPECT_EQ(answers({.handing_over = true}), "ynnyyOyy");
+  EXPECT_EQ(answers({.hung = true}), "ynnyyOyy");
+  EXPECT_EQ(answers({.lacks_acks = true}), "ynnyyOyy");
+  EXPECT_EQ(answers({.doubts_consumers = true}), "ywywywywywywyy");
+  EXPECT_EQ(answers({.sealed = true}), "ynnOOyyy");
+  EXPECT_EQ(answers({.blocked = Error(Errc::unavailable, "damaged")}), "yUyyyyyy");
+  EXPECT_EQ(answers({.replaced = true}), "ynnyyOyy");
+  EXPECT_EQ(answers({.rebuilding = true}), "yRRyyRRR");
+  EXPECT_EQ(answers({.move = MoveState::frozen}), "UnnyOOyy");
+  EXPECT_EQ(answers({.move = MoveState::frozen, .has_leader = false}), "UnnyOOyy");
+  EXPECT_EQ(answers({.move = MoveState::unconfirmed}), "UnnUUOyy");
+  EXPECT_EQ(answers({.move = MoveState::unconfirmed, .has_leader = false}), "UUUUUOyy");
+  EXPECT_EQ(answers({.move = MoveState::gone}), "OOOOOOyy");
 }
 
 TEST(Access, SeveralObstacles_AnErrorIsNotHiddenByAWait) {
-  EXPECT_EQ(answers({.move = MoveState::gone, .replaced = true, .paused = true}), "OOOOOOy");
-  EXPECT_EQ(answers({.move = MoveState::frozen, .rebuilding = true, .paused = true}), "URRyORR");
+  EXPECT_EQ(answers({.move = MoveState::unconfirmed, .sealed = true}), "UnnUUOyy");
+  EXPECT_EQ(answers({.move = MoveState::gone, .replaced = true, .paused = true}), "OOOOOOyy");
+  EXPECT_EQ(answers({.move = MoveState::frozen, .rebuilding = true, .paused = true}), "URRyORRR");
 }
 
 }  // namespace

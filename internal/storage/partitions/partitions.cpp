@@ -99,6 +99,13 @@ Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadi
   return quarantined;
 }
 
+Standing OpenPartition::standing() const {
+  const delivery::StoredLeases& leases = delivery->stored_leases();
+  Standing out{.sealed = leases.is_sealed(), .blocked = leases.why_blocked()};
+  if (role) role->describe(out);
+  return out;
+}
+
 Pin::Pin(std::shared_ptr<OpenPartition> partition, const Clock& clock)
     : partition_(std::move(partition)), clock_(&clock) {
   ++partition_->pins;

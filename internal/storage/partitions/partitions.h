@@ -22,6 +22,7 @@
 #include "internal/storage/datadir/data_dir.h"
 #include "internal/storage/delivery/delivery.h"
 #include "internal/storage/partition_log/partition.h"
+#include "internal/storage/partitions/access.h"
 #include "internal/storage/partitions/disk_health.h"
 #include "internal/storage/partitions/topic_lock.h"
 #include "internal/storage/partitions/trusted_clock.h"
@@ -51,12 +52,10 @@ class ReplicaRole {
   // Makes the consumer state, as it is now, durable on every in-sync follower. Fails with
   // unavailable after `timeout`.
   virtual Task<Result<void>> share_consumers(Nanos timeout) { co_return ok(); }
-  // Whether a follower may have a better consumer state, which the owner is about to take over.
-  virtual bool doubts_consumers() const { return false; }
-  // Waits briefly until the owner has done that.
+  // Sets the fields of `standing` that an owner knows.
+  virtual void describe(Standing& standing) const {}
+  // Waits briefly until the owner has taken over the consumer state of its followers.
   virtual Task<void> gather_consumers() { co_return; }
-  // False while the partition is being handed over.
-  virtual bool grants_leases() const { return true; }
   // Whether the partition should not be closed as idle.
   virtual bool busy() const = 0;
   // Ends the work. Called once, while the log is still open.
@@ -87,6 +86,8 @@ struct OpenPartition {
   std::shared_ptr<CarryState> carry;  // null until it is first needed
 
   bool follower() const { return delivery == nullptr; }
+  // Returns what the partition itself knows about whether it may serve. REQUIRES: !follower().
+  Standing standing() const;
 };
 
 // Keeps a partition from being closed as idle while the Pin exists. Movable; event loop only.

@@ -76,7 +76,13 @@ TEST_F(ReplicaChanges, SuccessorIsCutOff_OwnerGoesOnServing) {
   ASSERT_TRUE(await_replicas("n2n3n4", 20s));
   ASSERT_FALSE(consume_once(*this, 1, topic).value().empty());
   const auto role = running(3).node.partitions().find_open(id)->role;
-  ASSERT_TRUE(sim.run_until([&] { return !role->grants_leases(); }, 25s));
+  ASSERT_TRUE(sim.run_until(
+      [&] {
+        storage::Standing now;
+        role->describe(now);
+        return now.handing_over;
+      },
+      25s));
   net.partition({machine(2).id()});
   const auto later = produce_some(*this, topic, 0, 40);
   sim.run_for(10s);

@@ -98,7 +98,9 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   listing.hwm = log->hwm;
   listing.settled_below = pin->log->settled_below();
   listing.opening = std::max<std::uint64_t>(first_opening_ + pin->opening, 1);
-  const Assignment* moving = now->assignment(move.partition.topic, move.partition.partition);
+  // The freeze may have ended during the read, and nothing would then undo the seal.
+  const auto latest = metastore_.view();
+  const Assignment* moving = latest->assignment(move.partition.topic, move.partition.partition);
   const bool frozen = moving != nullptr && moving->freeze_armed;
   set_positions(listing, positions, frozen ? SIZE_MAX : kAckedRunsMax);
   transfer::list_segments(listing, *log);
@@ -131,6 +133,18 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   listing.segments.back().mtime = active.value().mtime;
   if (misdated_) leave_out_misdated(listing, misdated_());
   co_return listing;
+}
+
+void SourcePartitions::unseal_after_freeze(const TopicPartition& partition) {
+  const auto open = partitions_.find_open(partition);
+  if (!open || !open->standing().sealed) return;
+  const auto view = metastore_.view();
+  const Assignment* row = view->assignment(partition.topic, partition.partition);
+  // The owner of a replicated partition seals it for its own reasons.
+  if (row == nullptr || row->freeze_armed || open->role || row->owned_by_move != open->by_move)
+    return;
+  open->delivery->stored_leases().unseal();
+  wake(partition);
 }
 
 Task<Result<Offset>> SourcePartitions::quiesced_hwm(MoveRef move) {

@@ -38,6 +38,7 @@ class SourcePartitions final : public moves::SourcePartitions {
   wire::SourceStatus status(const TopicPartition& partition) override;
   Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) override;
   void wake(const TopicPartition& partition) override { partitions_.wake_topic(partition.topic); }
+  void unseal_after_freeze(const TopicPartition& partition) override;
   void note_confirmed() override { partitions_.note_confirmed(); }
   Task<void> close_elsewhere() override { (void)co_await partitions_.close_elsewhere(); }
 

@@ -197,7 +197,9 @@ void Source::Impl::act(const EntryPtr& entry) {
                  {"moved", gate.phase() == GatePhase::gone});
   entry->closed_since.reset();
   closed.erase(entry->id);
-  if (partitions != nullptr) partitions->wake(entry->id);
+  if (partitions == nullptr) return;
+  partitions->unseal_after_freeze(entry->id);
+  partitions->wake(entry->id);
 }
 
 // Returns the entry of the current ownership, or null if this node is not the owner.
@@ -276,6 +278,8 @@ void Source::Impl::on_assignment_change(const TopicPartition& id, const Assignme
     (void)entry_of(id, now->incarnation);
   }
   if (before == nullptr || now == nullptr) return;
+  // A listing may have sealed the partition under a freeze that ended before the gate had closed.
+  partitions->unseal_after_freeze(id);
   const bool removed = loses_a_copy(*before, *now, node_id);
   if (!removed && ownership_of(*before) == ownership_of(*now)) return;
   partitions->wake(id);

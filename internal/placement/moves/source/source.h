@@ -51,6 +51,9 @@ class SourcePartitions {
   virtual Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) = 0;
   // Wakes the topic's long polls, because leases are granted again or the owner changed.
   virtual void wake(const TopicPartition& partition) = 0;
+  // Lets a partition that a listing has sealed serve again, if its freeze has ended without a new
+  // owner.
+  virtual void unseal_after_freeze(const TopicPartition& partition) = 0;
   // Called once, when this process has learned from the leader which partitions it owns.
   virtual void note_confirmed() = 0;
   // Closes the open partitions that the applied state assigns elsewhere.

@@ -48,7 +48,21 @@ void AgedLeases::complete(StoredLease& lease) const {
   lease.since = state_.env.clock.wall_millis();
 }
 
-std::optional<Nanos> AgedLeases::time_left(const StoredLease& lease) const {
+bool AgedLeases::write_settled(Offset offset, bool acked) {
+  journal_.entry().settled({offset, offset.next()}, acked);
+  return true;
+}
+
+// The settlements in the journal that were no acks are changes to single records.
+void AgedLeases::on_resumed_all(const LeaseState& stored) {
+  if (stored.positions.frontier > Offset(0))
+    changed_.insert({Offset(0), stored.positions.frontier});
+  for (const OffsetRun& run : stored.positions.acked_ahead) changed_.insert(run);
+  for (const OffsetRun& run : stored.acked) changed_.erase(run);
+}
+
+std::optional<StoredLeases::Resumed> AgedLeases::on_stored(const StoredLease& lease,
+                                                           bool is_final) {
   using std::chrono::milliseconds;
   // The delivery counts are newer than the journal, and may hold a backoff.
   const std::uint32_t ended =
@@ -58,7 +72,8 @@ std::optional<Nanos> AgedLeases::time_left(const StoredLease& lease) const {
   const UnixMillis now = state_.env.clock.wall_millis();
   // It is negative if a slightly faster clock has dated the lease.
   const milliseconds outage(now.value() - start_of_wait(lease.since, now).value());
-  return left_after_outage(milliseconds(lease.length_ms), outage);
+  return Resumed{left_after_outage(milliseconds(lease.length_ms), outage),
+                 lease.doubtful || !is_final};
 }
 
 }  // namespace narad::delivery

@@ -22,8 +22,11 @@ class AgedLeases final : public StoredLeases {
     Lease lease;
     Nanos granted_at;  // to within a tick
   };
+  bool grants_unstored() const override { return true; }
   void store_all() override { store_granted_by(Nanos::max()); }
-  std::optional<Nanos> time_left(const StoredLease& lease) const override;
+  std::optional<Resumed> on_stored(const StoredLease& lease, bool is_final) override;
+  void on_resumed_all(const LeaseState& stored) override;
+  bool write_settled(Offset offset, bool acked) override;
   void complete(StoredLease& lease) const override;
 
   void store_granted_by(Nanos time);

@@ -4,6 +4,7 @@
 
 #include "internal/storage/delivery/delivery_state.h"
 #include "internal/storage/delivery/journal/due_times.h"
+#include "pkg/base/assert.h"
 
 namespace narad::delivery {
 namespace {
@@ -57,16 +58,12 @@ void StoredLeases::resume(const LeaseState& stored) {
   window_.merge(stored.window);
   table_.add_known_acks(stored.acked);
   for (const StoredLease& lease : stored.leases) {
-    // The other consumer files have its holder's ack, which the journal did not get in time.
-    if (is_ordered() && table_.is_settled(lease.offset))
-      table_.add_known_acks({{lease.offset, lease.offset.next()}});
-    const std::optional<Nanos> left = time_left(lease);
-    const Nanos expiry = state_.now() + left.value_or(Nanos(0));
+    const std::optional<Resumed> rest = on_stored(lease, stored.is_final);
+    if (!rest) continue;
+    const Nanos expiry = state_.now() + rest->left;
     const Lease resumed{lease.offset, LeaseNonce(lease.nonce), lease.deliveries};
-    const bool doubtful = !is_ordered() && (lease.doubtful || !stored.is_final);
-    if (!left) continue;
     const HolderNumber holder = table_.holders().intern(state_.now(), lease.holder.who);
-    if (!table_.resume(resumed, expiry, {lease.call, true, doubtful, lease.excused, holder}))
+    if (!table_.resume(resumed, expiry, {lease.call, true, rest->doubtful, lease.excused, holder}))
       continue;
     table_.set_uncounted(lease.offset, lease.uncounted);
     on_resumed(lease);
@@ -79,11 +76,7 @@ void StoredLeases::resume(const LeaseState& stored) {
   if (stored.blocked_ms != 0)
     blocked_until_ = state_.now() + std::chrono::milliseconds(stored.blocked_ms);
   for (const StoredDue& due : stored.dues) changed_.insert(due.count.offset);
-  if (is_ordered()) return;  // its journal has all the positions
-  if (stored.positions.frontier > Offset(0))
-    changed_.insert({Offset(0), stored.positions.frontier});
-  for (const OffsetRun& run : stored.positions.acked_ahead) changed_.insert(run);
-  for (const OffsetRun& run : stored.acked) changed_.erase(run);
+  on_resumed_all(stored);
 }
 
 // An ordinary partition is already serving, so the leases that it has granted or extended stay.
@@ -93,7 +86,7 @@ void StoredLeases::take_offer(const DecodedLeases& offer) {
   const Nanos now = state_.now();
   for (const auto& [lease, expiry] : std::exchange(resumed_, {})) {
     if (const auto held = table_.held(lease.offset);
-        held && (is_ordered() || held->expiry == expiry))
+        held && (!grants_unstored() || held->expiry == expiry))
       (void)table_.release(now, lease);
   }
   state_.adopt(offer.state.positions);
@@ -114,23 +107,16 @@ void StoredLeases::begin_epoch(std::uint64_t epoch) {
   decltype(resumed_)().swap(resumed_);
   if (suspect_) give_up_lost_leases();
   journal_.begin_epoch({epoch, offered_.sequence});
+  check_invariants();
 }
 
 void StoredLeases::give_up_lost_leases() {
   suspect_ = false;
-  if (!is_ordered()) return;
-  const Nanos wait = state_.config.visibility;
-  blocked_until_ = state_.now() + wait;
-  journal_.replace_damaged();
-  // Operator: Consumers may still hold its keys, so it waits for one visibility timeout. Messages
-  // that were acked just before may come again. The file is kept as `consumer.leases.unreadable`.
-  NARAD_LOG_ERROR(state_.env.log, "no sound copy of the leases exists; the ordered partition waits",
-                  {"partition", to_string(state_.config.partition)},
-                  {"for", format_duration(wait)});
+  on_leases_lost();
 }
 
-Result<void> StoredLeases::check_not_blocked() const {
-  if (!blocked_until_ || *blocked_until_ <= state_.now()) return ok();
+std::optional<Error> StoredLeases::why_blocked() const {
+  if (!blocked_until_ || *blocked_until_ <= state_.now()) return std::nullopt;
   const auto left = std::chrono::ceil<std::chrono::seconds>(*blocked_until_ - state_.now());
   return Error(Errc::unavailable,
                cat("partition ", to_string(state_.config.partition),
@@ -165,7 +151,8 @@ StoredDue StoredLeases::describe_due(Offset offset) const {
 
 LeaseState StoredLeases::describe() {
   state_.follow_changes();
-  LeaseState all{.positions = {}, .extended = is_extended(), .is_final = is_final_};
+  LeaseState all{
+      .positions = {}, .extended = is_extended(), .is_final = phase_ == Phase::sealed_final};
   for (const auto& [lease, expiry] : table_.consumer_leases()) {
     if (const auto held = table_.held(lease.offset); held && held->marks.stored)
       all.leases.push_back(describe(*held));
@@ -182,9 +169,7 @@ LeaseState StoredLeases::describe() {
       at = next.next();
     }
   }
-  if (!is_ordered()) return all;
-  all.positions = table_.positions();
-  all.acked = table_.known_acks();
+  complete_state(all);
   if (all.extended && blocked_until_) all.blocked_ms = whole_millis(*blocked_until_ - state_.now());
   return all;
 }
@@ -198,13 +183,13 @@ void StoredLeases::note_clock() {
 
 void StoredLeases::follow_clock(bool trusted) {
   note_clock();
-  const bool has_times = !changed_.empty() || (!is_ordered() && table_.stored_leases() > 0);
-  if (has_times && trusted && may_be_misdated_ && !sealed_) journal_.rewrite();
+  const bool has_times = !changed_.empty() || (grants_unstored() && table_.stored_leases() > 0);
+  if (has_times && trusted && may_be_misdated_ && !is_sealed()) journal_.rewrite();
   may_be_misdated_ = has_times && !trusted;
 }
 
 void StoredLeases::write_held(Offset offset) {
-  if (!is_ordered()) note_clock();
+  if (grants_unstored()) note_clock();
   const bool extended = is_extended();
   if (const auto held = table_.held(offset)) journal_.entry().held(describe(*held), extended);
 }
@@ -213,10 +198,8 @@ void StoredLeases::write_outdated() {
   for (const Offset offset : std::exchange(table_.outdated(), {})) {
     if (const auto held = table_.held(offset); held && held->marks.stored) {
       write_held(offset);
-    } else if (is_ordered() || !table_.is_settled(offset)) {
+    } else if (!table_.is_settled(offset) || !write_settled(offset, table_.was_acked(offset))) {
       journal_.entry().ended(offset);
-    } else {
-      journal_.entry().settled({offset, offset.next()}, table_.was_acked(offset));
     }
   }
 }
@@ -230,7 +213,7 @@ void StoredLeases::note_settling(Lease lease, Nanos expiry) {
 Task<Result<void>> StoredLeases::commit(Deadline deadline) {
   state_.follow_changes();
   write_outdated();
-  if (blocked_until_ && check_not_blocked()) {
+  if (blocked_until_ && !why_blocked()) {
     blocked_until_.reset();
     journal_.rewrite();
   }
@@ -243,10 +226,8 @@ void StoredLeases::note_changed(Offset offset) {
   write_outdated();
   if (!table_.is_settled(offset)) {
     journal_.entry().due(describe_due(offset));
-  } else if (is_ordered()) {
+  } else if (!write_settled(offset, false)) {
     return;
-  } else {
-    journal_.entry().settled({offset, offset.next()}, false);
   }
   changed_.insert(offset);
   if (changed_since_) changed_since_->insert(offset);
@@ -256,7 +237,7 @@ void StoredLeases::mark_window(const WindowMarks& marks) {
   window_.merge(marks);
   if (!is_extended() || state_.closing) return;
   journal_.entry().window(marks);
-  if (is_final_) journal_.entry().mark_final();
+  if (phase_ == Phase::sealed_final) journal_.entry().mark_final();
 }
 
 void StoredLeases::note_late_commit(LateCommit commit) {
@@ -291,8 +272,9 @@ Task<void> StoredLeases::await_service() {
 }
 
 void StoredLeases::update_expiry() {
-  const bool suspends = sealed_ || !is_in_service() || (is_ordered() && !journal_.is_ready());
-  if (state_.closing || std::exchange(expiry_suspended_, suspends) == suspends) return;
+  const bool suspends =
+      is_sealed() || !is_in_service() || (!grants_unstored() && !journal_.is_ready());
+  if (state_.closing || table_.is_expiry_suspended() == suspends) return;
   if (suspends) {
     table_.suspend_expiry(state_.now());
   } else {
@@ -302,27 +284,36 @@ void StoredLeases::update_expiry() {
 }
 
 void StoredLeases::seal() {
-  if (sealed_ || !is_extended()) return;
-  sealed_ = true;
+  if (is_sealed() || !is_extended()) return;
+  phase_ = Phase::sealed;
   update_expiry();
   state_.offer();
   write_outdated();
   store_all();
-  is_final_ = table_.stored_leases() > 0;
-  if (is_final_ || blocked_until_ || !state_.reasons.empty()) journal_.rewrite();
+  if (table_.stored_leases() > 0) phase_ = Phase::sealed_final;
+  if (phase_ == Phase::sealed_final || blocked_until_ || !state_.reasons.empty())
+    journal_.rewrite();
+  check_invariants();
 }
 
 void StoredLeases::unseal() {
-  if (!sealed_ || state_.closing) return;
-  sealed_ = false;
+  if (!is_sealed() || state_.closing) return;
+  const Phase before = std::exchange(phase_, Phase::serving);
   update_expiry();
-  if (std::exchange(is_final_, false)) journal_.rewrite();
+  if (before == Phase::sealed_final) journal_.rewrite();
+  check_invariants();
+}
+
+void StoredLeases::check_invariants() const {
+  NARAD_ASSERT(!is_sealed() || extended_, "only level 13 has final entries");
+  NARAD_ASSERT(!is_sealed() || table_.is_expiry_suspended(), "a sealed lease could expire");
+  NARAD_ASSERT(resumed_.empty() || !journal_.has_begun());
 }
 
 Task<void> StoredLeases::close(bool rest_is_stored) {
-  const bool was_sealed = sealed_;
+  const bool was_sealed = is_sealed();
   seal();
-  if (!rest_is_stored && !was_sealed) is_final_ = false;
+  if (!rest_is_stored && !was_sealed && is_sealed()) phase_ = Phase::sealed;
   if (rest_is_stored && !state_.config.replicated) forget_changes(begin_full_store());
   return journal_.close();
 }

@@ -42,7 +42,7 @@ class StoredLeases {
   // Stores every lease in a final entry. Until unseal(), none expires, and none may be settled.
   void seal();
   void unseal();
-  bool is_sealed() const { return sealed_; }
+  bool is_sealed() const { return phase_ != Phase::serving; }
 
   // ---- With replicas
 
@@ -58,8 +58,9 @@ class StoredLeases {
   // Whether committed entries may be missing.
   bool is_suspect() const { return suspect_; }
   void set_suspect(bool suspect) { suspect_ = suspect; }
-  // Fails while an ordered partition waits for leases to end that no journal has any more.
-  Result<void> check_not_blocked() const;
+  // Returns an error while an ordered partition waits for leases to end that no journal has any
+  // more.
+  std::optional<Error> why_blocked() const;
 
   // ---- Changes to single records
 
@@ -91,23 +92,49 @@ class StoredLeases {
   void follow_clock(bool trusted);
   bool watches_clock() const { return may_be_misdated_ || table_.stored_leases() > 0; }
 
+  void check_invariants() const;
+
  protected:
   // Writes what has become of the table's outdated() leases.
   void write_outdated();
   void write_held(Offset offset);
 
+  // How an earlier owner's lease goes on.
+  struct Resumed {
+    Nanos left{0};
+    bool doubtful = false;  // see LeaseMarks
+  };
+
   DeliveryState& state_;
   LeaseTable& table_;
   LeaseJournal journal_;
+  std::optional<Nanos> blocked_until_;
+  OffsetSet changed_;
 
  private:
+  enum class Phase : std::uint8_t {
+    serving,
+    sealed,        // without a final entry: it has no lease, or the other files may lack acks
+    sealed_final,  // the journal says that no lease is settled after it
+  };
+
+  // Whether consumers get leases that the journal does not have. They then need no journal that is
+  // ready, and the stored ones are dated by the wall clock.
+  virtual bool grants_unstored() const = 0;
   // Marks every lease that a consumer has got as stored.
   virtual void store_all() {}
-  // Returns the rest of the lease, or nullopt if it is known to have ended.
-  virtual std::optional<Nanos> time_left(const StoredLease& lease) const = 0;
+  // Returns nullopt if the lease is known to have ended. `is_final`: it is from a final entry.
+  virtual std::optional<Resumed> on_stored(const StoredLease& lease, bool is_final) = 0;
   virtual void on_resumed(const StoredLease& lease) {}
-  // Adds what only the subclass knows.
+  // Called after the leases of `stored` have been resumed.
+  virtual void on_resumed_all(const LeaseState& stored) {}
+  // Called when no sound copy of a damaged journal can exist.
+  virtual void on_leases_lost() {}
+  // Writes that the record is settled. Returns false if follow() has done so.
+  virtual bool write_settled(Offset offset, bool acked) = 0;
+  // These add what only the subclass knows.
   virtual void complete(StoredLease& lease) const {}
+  virtual void complete_state(LeaseState& state) const {}
 
   void resume(const LeaseState& stored);
   void give_up_lost_leases();
@@ -119,19 +146,15 @@ class StoredLeases {
   StoredDue describe_due(Offset offset) const;
 
   bool extended_ = false;
-  bool sealed_ = false;
-  bool is_final_ = false;
-  bool expiry_suspended_ = false;
+  Phase phase_ = Phase::serving;
   std::optional<Nanos> clock_offset_;  // of the wall clock from the monotonic one
   bool may_be_misdated_ = false;
   bool suspect_ = false;
   bool urgent_ = false;
-  std::optional<Nanos> blocked_until_;
   WindowMarks window_;
   LeaseVersion offered_;
   std::vector<std::pair<Lease, Nanos>> resumed_;  // with their ends, until the journal has begun
-  OffsetSet changed_;
-  std::optional<OffsetSet> changed_since_;  // the beginning of a full store
+  std::optional<OffsetSet> changed_since_;        // the beginning of a full store
   std::uint64_t full_stores_ = 0;
 };
 

@@ -298,9 +298,11 @@ TEST_F(LastingLeases, OnlyCopyOfAnOrderedJournalIsDamaged_NothingIsLeasedForATim
   restart_with(Bytes(100));
   world.advance(20s);
   restart();
-  EXPECT_THAT(try_consume().error().text(), ::testing::HasSubstr("delivers nothing for 10s"));
+  EXPECT_THAT(delivery->stored_leases().why_blocked().value().text(),
+              ::testing::HasSubstr("delivers nothing for 10s"));
   EXPECT_EQ(world.disk.seen_bytes(join_path(kDirectory, kUnreadableLeasesFileName)), Bytes(100));
   world.advance(10s);
+  EXPECT_FALSE(delivery->stored_leases().why_blocked());
   EXPECT_EQ(offsets(1), Numbers{0});
 }
 

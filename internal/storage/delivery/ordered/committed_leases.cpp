@@ -7,6 +7,29 @@
 
 namespace narad::delivery {
 
+std::optional<StoredLeases::Resumed> CommittedLeases::on_stored(const StoredLease& lease, bool) {
+  // The other consumer files have its holder's ack, which the journal did not get in time.
+  if (table_.is_settled(lease.offset)) table_.add_known_acks({{lease.offset, lease.offset.next()}});
+  // No clock may free a key, so the stored length starts again.
+  return Resumed{std::chrono::milliseconds(lease.length_ms)};
+}
+
+void CommittedLeases::on_leases_lost() {
+  const Nanos wait = state_.config.visibility;
+  blocked_until_ = state_.now() + wait;
+  journal_.replace_damaged();
+  // Operator: Consumers may still hold its keys, so it waits for one visibility timeout. Messages
+  // that were acked just before may come again. The file is kept as `consumer.leases.unreadable`.
+  NARAD_LOG_ERROR(state_.env.log, "no sound copy of the leases exists; the ordered partition waits",
+                  {"partition", to_string(state_.config.partition)},
+                  {"for", format_duration(wait)});
+}
+
+void CommittedLeases::complete_state(LeaseState& state) const {
+  state.positions = table_.positions();
+  state.acked = table_.known_acks();
+}
+
 // The keys are locked before any scan, which could otherwise lease a record in front of a leased
 // one.
 void CommittedLeases::on_resumed(const StoredLease& lease) {
@@ -69,7 +92,8 @@ Task<Result<ConsumeResult>> CommittedLeases::repeat_attempt(ConsumeOptions optio
                            {},
                            table_.uncounted(lease.offset)});
   }
-  if (options.may_lease && !options.may_lease()) co_return ConsumeResult();
+  NARAD_CO_TRY(const bool may_lease, options.ask_gate());
+  if (!may_lease) co_return ConsumeResult();
   // A lease that has ended takes the later ones of its key out of the response.
   std::unordered_set<std::uint64_t> interrupted;
   std::erase_if(out.records, [&](const LeasedRecord& leased) {

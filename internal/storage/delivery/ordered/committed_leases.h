@@ -25,12 +25,13 @@ class CommittedLeases final : public StoredLeases {
   bool was_repeated(Offset offset) const { return attempts_.is_repeated(offset); }
 
  private:
-  // No clock may free a key, so the stored length starts again.
-  std::optional<Nanos> time_left(const StoredLease& lease) const override {
-    return std::chrono::milliseconds(lease.length_ms);
-  }
+  bool grants_unstored() const override { return false; }
+  std::optional<Resumed> on_stored(const StoredLease& lease, bool is_final) override;
   void on_resumed(const StoredLease& lease) override;
+  void on_leases_lost() override;
+  bool write_settled(Offset, bool) override { return false; }
   void complete(StoredLease& lease) const override;
+  void complete_state(LeaseState& state) const override;
 
   KeyTable& keys_;
   Attempts attempts_;
