@@ -493,7 +493,7 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
 
 Result<void> SegmentedLog::write_hwm(bool clean) {
   HwmValue value;
-  value.hwm = std::min(committed(), hwm_);
+  value.hwm = hwm_to_store().hwm;
   value.log = id_;
   value.clean = clean && committed() == hwm_;
   const std::string name = join_path(directory_, kHwmName);
@@ -523,7 +523,7 @@ Result<void> SegmentedLog::write_hwm(bool clean) {
   }
   hwm_rewrite_ = false;
   ++stats_.hwm_writes;
-  hwm_on_disk_ = committed();
+  hwm_on_disk_ = hwm_to_store();
   clean_on_disk_ = value.clean;
   return ok();
 }
@@ -606,7 +606,7 @@ Result<void> SegmentedLog::adopt_digests(Offset base, BlockDigester digester) {
 void SegmentedLog::check_invariants() const {
   NARAD_ASSERT(active_.base <= hwm_);
   NARAD_ASSERT(active_.end == hwm_);
-  NARAD_ASSERT(replicated_ || !hwm_on_disk_ || *hwm_on_disk_ <= hwm_);
+  NARAD_ASSERT(replicated_ || !hwm_on_disk_ || hwm_on_disk_->committed <= hwm_);
   NARAD_ASSERT(sealed_->empty() || sealed_->back().end == active_.base);
   for (std::size_t i = 1; i < sealed_->size(); ++i) {
     NARAD_ASSERT((*sealed_)[i - 1].end == (*sealed_)[i].base);

@@ -212,7 +212,7 @@ class SegmentedLog {
 
   // Writes the HWM to its file (call at most every few seconds). REQUIRES: nothing staged.
   Result<void> persist_hwm();
-  bool hwm_persisted() const { return hwm_on_disk_ == committed(); }
+  bool hwm_persisted() const { return hwm_on_disk_ == hwm_to_store(); }
 
   bool is_padded() const { return padding_.end() > 0; }
   // Durably removes the zeros of the active segment. A failure latches the log.
@@ -271,6 +271,14 @@ class SegmentedLog {
   Result<void> reread_active();
   void roll_back(bool durably);
   void latch(const Error& why, std::string_view what);
+  // The log of a follower that is catching up ends below committed(). Its `hwm` file must then be
+  // written again as the log grows, although committed() stays the same.
+  struct StoredHwm {
+    Offset hwm{0};
+    Offset committed{0};
+    friend bool operator==(const StoredHwm&, const StoredHwm&) = default;
+  };
+  StoredHwm hwm_to_store() const { return {std::min(committed(), hwm_), committed()}; }
   Result<void> write_hwm(bool clean);
   Control control_at(Offset base) const;
   Result<void> roll(Offset base, ByteView content = {});
@@ -316,7 +324,7 @@ class SegmentedLog {
   Bytes buffer_;  // the staged frames
 
   std::uint64_t hwm_sequence_ = 0;
-  std::optional<Offset> hwm_on_disk_;  // committed() as last stored
+  std::optional<StoredHwm> hwm_on_disk_;
   // `hwm` must be written before a segment is: it has the clean mark, or the log opened latched.
   bool clean_on_disk_ = false;
   bool hwm_rewrite_ = false;  // a slot's write or sync failed: replace the whole file

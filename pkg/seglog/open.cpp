@@ -55,7 +55,7 @@ class SegmentedLog::Opener {
     NARAD_TRY(recover());
     if (log_->active_.bytes == 0) return why;  // the segment would have to begin again
     log_->open_report_.read_only = true;
-    log_->hwm_on_disk_ = log_->committed();
+    log_->hwm_on_disk_ = log_->hwm_to_store();
     log_->latched_ =
         Error(Errc::unavailable,
               cat("commits are refused while its disk is read-only: ", why.text()), EROFS);
@@ -369,7 +369,7 @@ class SegmentedLog::Opener {
     adopt(plan);
     activate(segments_.back(), plan);
     log_->clean_on_disk_ = true;
-    log_->hwm_on_disk_ = log_->hwm_;
+    log_->hwm_on_disk_ = {log_->hwm_, log_->hwm_};
     log_->open_report_.clean = true;
     // Otherwise a new replica would read its whole first segment to seal it.
     if (options_.replicated && plan.hwm == log_->active_.base) {
