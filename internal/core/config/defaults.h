@@ -8,7 +8,7 @@
 namespace narad {
 
 // The number for which a flag takes "latest". A test compares it with the version.
-inline constexpr std::string_view kLatestDefaults = "0.14.0";
+inline constexpr std::string_view kLatestDefaults = "0.15.0";
 
 // Accepts an empty value, and a release up to kLatestDefaults, such as "0.14.0" or "0.14".
 Result<void> check_defaults(std::string_view release);

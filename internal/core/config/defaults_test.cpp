@@ -23,7 +23,7 @@ TEST(Defaults, OfThisRelease_ApplyUnlessASettingIsGiven) {
 }
 
 TEST(Defaults, ValueThatIsNoKnownRelease_IsRefused) {
-  for (const char* value : {"latest", "0.15.0", "1.0", "14", "0.14.x", "v0.14.0", "0.14.0.1", "."})
+  for (const char* value : {"latest", "0.16.0", "1.0", "14", "0.14.x", "v0.14.0", "0.14.0.1", "."})
     EXPECT_FALSE(check_defaults(value)) << value;
   EXPECT_THAT(config_in_file(R"({"defaults":"latest"})").error().text(),
               ::testing::HasSubstr(kLatestDefaults));

@@ -23,6 +23,9 @@
 //      pulses and positions as new objects, large headers, the purges and late commits of
 //      deduplication windows, the freeing of settled messages, limits on a topic's size, fair
 //      topics, the reasons of nacks, the holders of leases, searches and snoozes
+//  14  the reports of partitions that do not know their counts yet, and of the messages that a
+//  child
+//      has yet to get from its parent
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -53,7 +56,8 @@ inline constexpr std::uint64_t kFreeingFeatureLevel = 13;
 inline constexpr std::uint64_t kPaddingFeatureLevel = 13;
 inline constexpr std::uint64_t kFairTopicsFeatureLevel = 13;
 inline constexpr std::uint64_t kCausesFeatureLevel = 13;
-inline constexpr std::uint64_t kSupportedFeatureLevel = 13;  // by this binary
+inline constexpr std::uint64_t kTrueCountsFeatureLevel = 14;
+inline constexpr std::uint64_t kSupportedFeatureLevel = 14;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;
 
