@@ -38,6 +38,9 @@ class FanoutParts final : public api::Fanout {
   Task<std::vector<ChildLag>> lag(metastore::ViewPtr view, std::string parent) override {
     return queries_.lag(std::move(view), std::move(parent));
   }
+  std::vector<wire::CursorLag> own_lags(const std::string& parent) const {
+    return engine_.lags(parent);
+  }
   metastore::RangeReader range_reader();
 
  private:

@@ -293,6 +293,7 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   };
   partition_options.closed = [this](const auto& partition) {
     publisher.closed(partition);
+    monitor->tracker().closed(partition);
     tiering->files_changed(partition.id);
   };
   partition_options.timed = [this](const TopicPartition& id, DiskWork work, Nanos took) {
@@ -396,8 +397,16 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_admin();
   start_dispatching();
   fanout->start(*broker);
+  connect_backlog();
   open_queues();
   co_return ok();
+}
+
+void Node::Impl::connect_backlog() {
+  // A node with stale metadata, or one that is handing its partitions over, must open none.
+  monitor->tracker().open_with([this] { return ready && !shutting_down && !metadata_is_stale(); },
+                               std::bind_front(&broker::LocalBroker::open_to_count, local.get()));
+  monitor->queries().ask_about_children(std::bind_front(&FanoutParts::own_lags, fanout.get()));
 }
 
 void Node::Impl::open_freeing() {
@@ -513,6 +522,7 @@ void Node::Impl::open_monitor() {
                                       plane ? &plane->membership() : nullptr};
   monitor::Monitor::Options how;
   how.scraped = options.serve_http;
+  how.tracks_backlog = options.serve_http || options.tracks_backlog;
   how.contract_3 = config.http.contract == 3;
   how.started_at = options.started_at;
   how.certificates = options.certificates;

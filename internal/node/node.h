@@ -53,7 +53,8 @@ struct NodeOptions {
   NodeRelease release{"dev", kSupportedFeatureLevel};
   std::uint64_t delayed_messages_max = kDelayedMessagesMax;  // for each partition
   std::string default_node_id = "narad";                     // host name
-  bool serve_http = true;  // false: requests go only through broker() (simulation)
+  bool serve_http = true;       // false: requests go only through broker() (simulation)
+  bool tracks_backlog = false;  // also without HTTP, which makes a simulation slower
   seglog::Knobs log;
   ingress::Options ingress;    // directory and backlog limit come from the configuration
   dispatch::Options dispatch;  // retry and grace come from the configuration

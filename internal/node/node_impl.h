@@ -79,6 +79,7 @@ struct Node::Impl {
   Task<void> start_upkeep();
   void open_plans();
   void open_queues();
+  void connect_backlog();
   void open_freeing();
   void open_admin();
   void start_dispatching();

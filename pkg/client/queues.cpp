@@ -31,7 +31,9 @@ Result<Backlog> read_backlog(json::Value value) {
   b.dead_lettered_per_second = read_rate(r, "dead_lettered_per_second");
   r.field("consumers", b.consumers).field("paused", b.paused).field("behind_key", b.behind_key);
   r.field("size_bytes", b.size_bytes).field("finished_bytes", b.finished_bytes);
-  r.field("full", b.full);
+  r.field("full", b.full)
+      .field("in_parent", b.in_parent)
+      .field("in_parent_complete", b.in_parent_complete);
   NARAD_TRY(r.finish());
   count_ready(b);
   return b;
@@ -160,7 +162,8 @@ Backlog backlog_of(const TopicInfo& topic, std::optional<PartitionId> only) {
   Backlog b{.topic = topic.name, .paused = topic.paused};
   for (const PartitionStats& p : topic.stats) {
     if (only && p.index != *only) continue;
-    const bool known = p.available() && (p.backlog || p.oldest_offset >= p.high_watermark);
+    const bool known =
+        p.available() && p.complete && (p.backlog || p.oldest_offset >= p.high_watermark);
     if (!known) ++b.partitions_unavailable;
     b.messages += p.backlog.value_or(0);
     b.in_flight += p.in_flight;
@@ -243,7 +246,7 @@ Result<ConsumerList> decode_consumers(std::string text) {
   NARAD_TRY(const auto document, parse_response(std::move(text)));
   ConsumerList list;
   json::Fields r(document.root(), kResponse);
-  r.field("truncated", list.truncated);
+  r.field("truncated", list.truncated).field("partitions_unavailable", list.partitions_unavailable);
   NARAD_TRY(list.consumers, read_list(r, "consumers", read_consumer));
   NARAD_TRY(list.unavailable_nodes, read_list(r, "unavailable_nodes", read_unavailable_node));
   if (!r.has("consumers")) return malformed("expected a list of consumers");

@@ -38,6 +38,11 @@ struct Backlog {
   // Like the other rates, from feature level 13 on. Failures are nacks, rejects and expiries.
   std::optional<double> failed_per_second{};
   std::optional<double> dead_lettered_per_second{};
+  // The messages that a child has yet to get from its parent, such as those of a delay child that
+  // are not due. They are no part of `messages`. From feature level 14 on, and not from
+  // backlog_of().
+  std::optional<std::uint64_t> in_parent{};
+  bool in_parent_complete = true;  // every partition of the parent is counted
 
   bool complete() const { return partitions_unavailable == 0; }
 };
@@ -150,6 +155,11 @@ struct ConsumerList {
   std::vector<Consumer> consumers{};
   bool truncated = false;  // there are more than the nodes remember or list
   std::vector<UnavailableNode> unavailable_nodes{};  // their consumers are missing
+  std::uint32_t partitions_unavailable = 0;  // their leases are missing; from feature level 14 on
+
+  bool complete() const {
+    return !truncated && unavailable_nodes.empty() && partitions_unavailable == 0;
+  }
 };
 
 struct KeysOptions {

@@ -32,7 +32,7 @@ Result<PartitionStats> read_stats(json::Value value) {
   r.field("committed_offset", s.committed_offset).field("owner_epoch", s.owner_epoch);
   r.field("commits_wait", s.commits_wait);
   r.field("backlog", s.backlog).field("in_flight", s.in_flight);
-  r.field("delayed", s.delayed).field("exhausted", s.exhausted);
+  r.field("delayed", s.delayed).field("exhausted", s.exhausted).field("complete", s.complete);
   r.field("remote_bytes", s.remote_bytes).field("remote_segments", s.remote_segments);
   r.field("upload_lag_bytes", s.upload_lag_bytes).field("upload_lag_ms", s.upload_lag_ms);
   read_names(r, "replica_nodes", s.replica_nodes);

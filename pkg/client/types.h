@@ -58,6 +58,7 @@ struct PartitionStats {
   std::uint64_t in_flight = 0;  // leased
   std::uint64_t delayed = 0;    // waiting for the end of a delay or a backoff
   std::uint64_t exhausted = 0;  // waiting for the dead-letter topic
+  bool complete = true;         // false: its owner is new, and does not know these four figures yet
 
   bool available() const { return owner_liveness.empty(); }
 };

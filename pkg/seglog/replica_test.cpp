@@ -5,6 +5,8 @@
 #include <cerrno>
 
 #include "pkg/seglog/full_disk.h"
+#include "pkg/seglog/hwm.h"
+#include "pkg/seglog/names.h"
 #include "pkg/seglog/sums.h"
 #include "pkg/seglog/test_log.h"
 
@@ -78,6 +80,18 @@ class ReplicatedLog : public ::testing::Test {
   std::vector<testing::Rec> records;  // of the first epoch
   Position second_epoch;
 };
+
+TEST_F(ReplicatedLog, LogReachesAnOffsetThatWasCommittedBefore_StoresItsWatermarkAgain) {
+  const std::uint64_t end = owner.log->view()->hwm.value();
+  owner.log->set_committed(Offset(end + 3));
+  ASSERT_TRUE(owner.log->persist_hwm());
+  EXPECT_TRUE(owner.log->hwm_persisted());
+  ASSERT_TRUE(testing::append(*owner.log, testing::recs(9, 1, 3, 200)));
+  ASSERT_EQ(owner.log->view()->hwm, Offset(end + 3));
+  ASSERT_TRUE(owner.log->persist_hwm());
+  const Bytes file = read_file(*owner.fs, join_path(testing::kDir, kHwmName), 4096).value();
+  EXPECT_EQ(decode_hwm_file(file).value.value().hwm, Offset(end + 3));
+}
 
 TEST_F(ReplicatedLog, DamagedMarkerAfterTheLastRecord_LeavesItsBlockWithoutADigest) {
   const std::uint64_t marker_at = owner.log->view()->active.bytes;

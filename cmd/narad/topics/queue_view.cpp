@@ -90,6 +90,8 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs, bool wit
   if (backlogs.empty()) return "no topics\n";
   const bool has_keys =
       std::ranges::any_of(backlogs, [](const auto& b) { return b.behind_key.has_value(); });
+  const bool has_children =
+      std::ranges::any_of(backlogs, [](const auto& b) { return b.in_parent.has_value(); });
   std::vector<Row> rows;
   for (const client::Backlog& b : backlogs) {
     const std::string unavailable = counted(b.partitions_unavailable, "partition");
@@ -99,6 +101,9 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs, bool wit
                     per_second_text(b.produced_per_second), per_second_text(b.settled_per_second),
                     b.consumers ? cat(*b.consumers) : "-", b.paused ? "yes" : "no"});
     if (has_keys) rows.back().push_back(b.behind_key ? cat(*b.behind_key) : "-");
+    if (has_children)
+      rows.back().push_back(b.in_parent ? cat(b.in_parent_complete ? "" : ">=", *b.in_parent)
+                                        : "-");
     if (!with_sizes) continue;
     rows.back().insert(rows.back().end(), {per_second_text(b.failed_per_second), unfinished_text(b),
                                            finished_text(b)});
@@ -116,6 +121,7 @@ std::string backlog_table(const std::vector<client::Backlog>& backlogs, bool wit
                               {"CONSUMERS", true},
                               {"PAUSED"}};
   if (has_keys) columns.push_back({"BEHIND KEY", true});
+  if (has_children) columns.push_back({"IN PARENT", true});
   if (with_sizes)
     columns.insert(columns.end(), {{"FAILED/S", true}, {"UNFINISHED", true}, {"FINISHED", true}});
   return together(align(columns, rows));
@@ -136,6 +142,8 @@ std::string backlogs_json(const std::vector<client::Backlog>& backlogs) {
     if (b.dead_lettered_per_second)
       w.member("dead_lettered_per_second", *b.dead_lettered_per_second);
     if (b.behind_key) w.member("behind_key", *b.behind_key);
+    if (b.in_parent)
+      w.member("in_parent", *b.in_parent).member("in_parent_complete", b.in_parent_complete);
     if (b.consumers) w.member("consumers", *b.consumers);
     w.member("paused", b.paused);
     if (b.finished_bytes)
@@ -225,7 +233,10 @@ std::string consumers_json(const client::ConsumerList& list) {
     }
     w.end_object();
   }
-  w.end_array().member("truncated", list.truncated).key("unavailable_nodes").begin_array();
+  w.end_array()
+      .member("partitions_unavailable", list.partitions_unavailable)
+      .member("complete", list.complete());
+  w.member("truncated", list.truncated).key("unavailable_nodes").begin_array();
   for (const client::UnavailableNode& n : list.unavailable_nodes) {
     w.begin_object().member("node", n.node).member("error", n.error).end_object();
   }
@@ -238,6 +249,9 @@ std::vector<std::string> consumer_list_gaps(const client::ConsumerList& list) {
     lines.push_back(
         printable(cat("node ", n.node, " did not report its consumers: ", n.error), false));
   }
+  if (list.partitions_unavailable > 0)
+    lines.push_back(cat("notice: the leases of ", counted(list.partitions_unavailable, "partition"),
+                        " are not known yet"));
   if (list.truncated) lines.emplace_back("notice: there are more consumers than the nodes list");
   return lines;
 }

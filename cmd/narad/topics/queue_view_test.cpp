@@ -63,6 +63,20 @@ TEST(BacklogView, RatesConsumersAndPause_AreShownIfKnown) {
   EXPECT_THAT(backlogs_json({known}), ::testing::HasSubstr(R"("consumers":2,"paused":true})"));
 }
 
+TEST(BacklogView, MessagesInTheParent_HaveAColumnOnceAChildIsListed) {
+  const auto backlogs =
+      client::decode_backlog_page(
+          R"({"topics":[{"name":"a"},{"name":"b","in_parent":7,"in_parent_complete":true},)"
+          R"({"name":"c","in_parent":0,"in_parent_complete":false}]})")
+          .value()
+          .topics;
+  EXPECT_THAT(backlog_table(backlogs),
+              ::testing::ContainsRegex("IN PARENT\na .* -\nb .* 7\nc .* >=0\n"));
+  EXPECT_THAT(backlog_table({backlogs[0]}), ::testing::Not(::testing::HasSubstr("IN PARENT")));
+  EXPECT_THAT(backlogs_json(backlogs),
+              ::testing::HasSubstr(R"("in_parent":7,"in_parent_complete":true)"));
+}
+
 TEST(BacklogView, PartsOfTheSize_AreInJsonAndOnATerminalOnly) {
   const auto backlogs =
       client::decode_backlog_page(R"({"topics":[{"name":"a","size_bytes":30,"finished_bytes":20,)"

@@ -98,6 +98,8 @@ struct ConsumerProgress {
   std::uint64_t in_flight = 0;  // leased records
   std::uint64_t delayed = 0;    // waiting for the end of a delay or a backoff
   std::uint64_t exhausted = 0;  // waiting for the dead-letter topic
+  // False while a new owner collects the state of its followers. The figures may then be wrong.
+  bool complete = true;
   friend bool operator==(const ConsumerProgress&, const ConsumerProgress&) = default;
 };
 

@@ -55,11 +55,17 @@ void describe(PartitionBacklog& m, json::Table& t) {
   t("held_bytes", m.held.bytes);
 }
 
+void describe(Uncopied& m, json::Table& t) {
+  t("partition", m.partition, kPartitionsMax - 1);
+  t("messages", m.messages);
+}
+
 void describe(TopicBacklog& m, json::Table& t) {
   topic_field(t, "topic", m.topic);
   t.hex("incarnation", m.incarnation);
   t.objects("partitions", m.partitions, describe, kPartitionsMax);
   t.optional("consumers", m.consumers);
+  t.optional_objects("in_parent", m.in_parent, describe);
 }
 
 void describe(SeenConsumer& m, json::Table& t) {
@@ -79,6 +85,7 @@ void describe(SeenConsumer& m, json::Table& t) {
 void describe(ConsumerReport& m, json::Table& t) {
   t.objects("consumers", m.consumers, describe, kConsumersListedMax);
   t("truncated", m.truncated);
+  t.optional("counted", m.counted);
 }
 
 void describe(BacklogReport& m, json::Table& t) {

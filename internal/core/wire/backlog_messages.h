@@ -49,11 +49,19 @@ struct PartitionBacklog {
   friend bool operator==(const PartitionBacklog&, const PartitionBacklog&) = default;
 };
 
+// The records of one partition of a parent that have not been copied to a child.
+struct Uncopied {
+  PartitionId partition{0};
+  std::uint64_t messages = 0;
+  friend bool operator==(const Uncopied&, const Uncopied&) = default;
+};
+
 struct TopicBacklog {
   std::string topic;
   Incarnation incarnation{0};
   std::vector<PartitionBacklog> partitions;   // those that the node owns and has figures for
   std::vector<std::uint32_t> consumers = {};  // hashes of those that have polled this node
+  std::vector<Uncopied> in_parent = {};  // for the parent's partitions that the node owns; level 14
   friend bool operator==(const TopicBacklog&, const TopicBacklog&) = default;
 };
 
@@ -65,6 +73,7 @@ struct BacklogReport {
 struct ConsumerReport {
   std::vector<SeenConsumer> consumers;
   bool truncated = false;
+  std::vector<std::uint32_t> counted = {};  // the partitions whose holders it includes; level 14
   friend bool operator==(const ConsumerReport&, const ConsumerReport&) = default;
 };
 

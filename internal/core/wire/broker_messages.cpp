@@ -536,9 +536,11 @@ std::string encode(const std::vector<PartitionStat>& stats) {
   // it.
   const auto waits = [](const PartitionStat& s) { return s.consumers && !s.commits_wait.empty(); };
   // Likewise, only tiered partitions have an upload lag. Its trailer follows that of the waits.
-  const bool retries = std::ranges::any_of(stats, [](const PartitionStat& s) {
-    return s.consumers && s.consumers->delayed + s.consumers->exhausted != 0;
-  });
+  const bool incomplete = std::ranges::any_of(
+      stats, [](const PartitionStat& s) { return s.consumers && !s.consumers->complete; });
+  const bool retries = incomplete || std::ranges::any_of(stats, [](const PartitionStat& s) {
+                         return s.consumers && s.consumers->delayed + s.consumers->exhausted != 0;
+                       });
   const bool lags = retries || std::ranges::any_of(stats, [](const PartitionStat& s) {
                       return s.consumers && (s.upload_lag_bytes != 0 || s.upload_lag_ms != 0);
                     });
@@ -555,6 +557,10 @@ std::string encode(const std::vector<PartitionStat>& stats) {
     if (!retries || !s.consumers) break;
     out.number(s.consumers->delayed);
     out.number(s.consumers->exhausted);
+  }
+  for (const PartitionStat& s : stats) {
+    if (!incomplete || !s.consumers) break;
+    out.u8(s.consumers->complete ? 1 : 0);
   }
   return out.take();
 }
@@ -594,6 +600,11 @@ Result<std::vector<PartitionStat>> decode_stats_answer(std::string_view body) {
       if (!s.consumers) break;
       s.consumers->delayed = in.number();
       s.consumers->exhausted = in.number();
+    }
+  }
+  if (in.has_trailer()) {
+    for (PartitionStat& s : stats) {
+      if (s.consumers) s.consumers->complete = in.u8() != 0;
     }
   }
   NARAD_TRY(in.finish());

@@ -92,6 +92,15 @@ TEST(BrokerMessages, UploadLag_IsATrailerThatOnlyALaggingPartitionAdds) {
   EXPECT_EQ(decode_stats_answer(encode(stats)).value(), stats);
 }
 
+TEST(BrokerMessages, IncompleteCounts_AreTheLastTrailer) {
+  std::vector<PartitionStat> stats(2);
+  for (PartitionStat& s : stats) s.consumers = ConsumerProgress{.delayed = 3};
+  const std::string without = encode(stats);
+  stats[1].consumers->complete = false;
+  EXPECT_EQ(encode(stats), without + std::string("\1\0", 2));
+  EXPECT_EQ(decode_stats_answer(encode(stats)).value(), stats);
+}
+
 TEST(BrokerMessages, PartitionOfAWakeUp_IsATrailer) {
   WakeCall call{{{"a", 1}, {"b", 2}}};
   const std::string without = encode(call);

@@ -182,11 +182,12 @@ interface Backlog { topics: TopicBacklog[]; unavailable_nodes: Unanswered[] }
 interface TopicBacklog {
   name: string; id: string; partitions: number; partitions_unavailable: number;
   backlog: number; in_flight: number; size_bytes: number; oldest_age_seconds: number; oldest_ready_age_seconds?: number;
-  ready: number; behind_key?: number; delayed: number; exhausted: number; produced_per_second: number; settled_per_second: number;
+  ready: number; in_parent?: number; in_parent_complete?: boolean;
+  behind_key?: number; delayed: number; exhausted: number; produced_per_second: number; settled_per_second: number;
   finished_bytes?: number; full?: string; failed_per_second?: number; dead_lettered_per_second?: number;
   consumers?: number; paused?: boolean; expires_at?: number; dead_letter_link?: string;
 }
-interface Consumers { topic: string; consumers: Consumer[]; truncated: boolean; unavailable_nodes: Unanswered[] }
+interface Consumers { topic: string; consumers: Consumer[]; truncated: boolean; partitions_unavailable?: number; unavailable_nodes: Unanswered[] }
 interface Holder { user: string; client: string; address: string; api: string }
 interface Consumer extends Holder {
   last_poll_at_ms: number; waiting_polls: number; deliveries: number;

@@ -70,7 +70,8 @@ void add_to_disks(const Assignment& row, const wire::PartitionBacklog& reported,
 messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row) {
   messages::TopicBacklog total;
   for (std::uint32_t p = 0; p < row.assignments.size(); ++p) {
-    if (!row.assignments[p].used) continue;  // known to be empty, whoever owns it
+    // An unused partition is known to be empty, whoever owns it.
+    if (!row.assignments[p].used && !storage::is_being_rebuilt(row.assignments[p])) continue;
     const wire::PartitionBacklog* reported = find_reported(reports, row, PartitionId(p));
     if (reported == nullptr) {
       ++total.partitions_unavailable;
@@ -99,6 +100,36 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.ready_age_ms = std::max(total.ready_age_ms, reported->ready_age_ms);
   }
   return total;
+}
+
+messages::TopicBacklog::InParent count_in_parent(const Reports& reports, const Topic& child,
+                                                 const metastore::TopicRow& parent) {
+  messages::TopicBacklog::InParent total;
+  for (PartitionId p(0); p.value() < parent.assignments.size(); p = p.next()) {
+    const Assignment& row = parent.assignments[p.value()];
+    if (!row.used) continue;
+    const auto owner = reports.find(row.owner_node);
+    const wire::TopicBacklog* topic =
+        owner == reports.end() ? nullptr : find_topic(owner->second, child);
+    const wire::Uncopied* found = nullptr;
+    if (topic != nullptr) {
+      const auto at = std::ranges::find(topic->in_parent, p, &wire::Uncopied::partition);
+      if (at != topic->in_parent.end()) found = &*at;
+    }
+    total.complete = total.complete && found != nullptr;
+    if (found != nullptr) total.messages += found->messages;
+  }
+  return total;
+}
+
+std::vector<wire::Uncopied> uncopied_to(const Topic& child,
+                                        const std::vector<wire::CursorLag>& lags) {
+  const std::optional<std::uint64_t> epoch = parse_hex16(child.attach_epoch);
+  std::vector<wire::Uncopied> all;
+  for (const wire::CursorLag& cursor : lags) {
+    if (cursor.epoch == epoch) all.push_back({cursor.partition, cursor.lag});
+  }
+  return all;
 }
 
 }  // namespace
@@ -149,8 +180,12 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
   summary.has_all_consumers = with_consumers && std::ranges::all_of(reports, [](const auto& item) {
                                 return item.second.has_value();
                               });
+  const metastore::ViewPtr view = metastore_.view();
   for (const auto& topic : topics) {
     summary.topics.push_back(add_up(reports, *topic));
+    if (const metastore::TopicRow* parent = view->topics.find(topic->topic.parent);
+        parent != nullptr && view->feature_level >= kTrueCountsFeatureLevel)
+      summary.topics.back().in_parent = count_in_parent(reports, topic->topic, *parent);
     if (with_consumers) summary.topics.back().consumers = count_consumers(reports, topic->topic);
   }
   co_return summary;
@@ -197,6 +232,7 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
   auto topics = view->topics.after(query.first, wire::kBacklogTopicsMax - 1);
   if (auto first = view->topics.get(query.first)) topics.insert(topics.begin(), std::move(first));
   wire::BacklogReport report;
+  std::map<std::string, std::vector<wire::CursorLag>> lags;  // by parent
   for (const metastore::TopicRowPtr& topic : topics) {
     const std::string& name = topic->topic.name;
     if (name > query.last) break;
@@ -220,7 +256,13 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
     }
     for (const ConsumerTable::Key key : consumers_.keys_of(env_.clock.mono(), own.incarnation))
       own.consumers.push_back(static_cast<std::uint32_t>(key >> 32));
-    if (!own.partitions.empty() || !own.consumers.empty()) report.topics.push_back(std::move(own));
+    if (const std::string& parent = topic->topic.parent;
+        !parent.empty() && lags_ && view->feature_level >= kTrueCountsFeatureLevel) {
+      if (!lags.contains(parent)) lags[parent] = lags_(parent);
+      own.in_parent = uncopied_to(topic->topic, lags[parent]);
+    }
+    if (!own.partitions.empty() || !own.consumers.empty() || !own.in_parent.empty())
+      report.topics.push_back(std::move(own));
   }
   return report;
 }

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
+#include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::backlog {
@@ -12,13 +12,18 @@ namespace {
 constexpr std::size_t kReadsPerJob = 64;
 constexpr Nanos kScanTimeMax = std::chrono::seconds(1);
 constexpr Nanos kRetryDelay = std::chrono::seconds(10);
+constexpr Nanos kOpenRetryDelay = std::chrono::seconds(2);
+constexpr std::size_t kOpenedAtOnce = 8;
+constexpr Nanos kRefreshPauseMin = std::chrono::milliseconds(100);
 
 bool same_ownership(const Assignment& a, const Assignment& b) {
   return a.incarnation == b.incarnation && a.owned_by_move == b.owned_by_move &&
          a.owner_disk == b.owner_disk && a.log == b.log;
 }
 
-BacklogFigures figures_of(const storage::OpenPartition& partition) {
+}  // namespace
+
+BacklogFigures BacklogTracker::figures_of(const storage::OpenPartition& partition) {
   const seglog::LogStats log = partition.log->stats().log;
   const delivery::DeliveryStats consumers = partition.delivery->stats();
   BacklogFigures figures;
@@ -31,44 +36,16 @@ BacklogFigures figures_of(const storage::OpenPartition& partition) {
   figures.in_flight = consumers.in_flight;
   figures.delayed = consumers.delayed;
   figures.exhausted = consumers.exhausted;
-  figures.behind_key = partition.delivery->behind_keys();
   figures.first_unacked = std::max(consumers.frontier, partition.log->oldest());
   divide_size(figures, *partition.log->view(), partition.log->hwm());
   return figures;
 }
 
-FlowRates::Counts counts_of(const storage::OpenPartition& partition) {
+FlowRates::Counts BacklogTracker::counts_of(const storage::OpenPartition& partition) {
   const delivery::DeliveryStats consumers = partition.delivery->stats();
   return {partition.log->stats().log.records, consumers.settled_total(), consumers.failed_total,
           consumers.dead_lettered_total};
 }
-
-// Returns the first readable record at or above `from`, with its corrected commit time, or nullopt
-// if it is unknown.
-Task<std::optional<StoredRecord>> first_readable(std::shared_ptr<Partition> log, Offset from) {
-  constexpr int kLostRangesMax = 8;
-  for (int i = 0; i < kLostRangesMax; ++i) {
-    auto read = co_await log->read(from, 1, 1);
-    if (!read) break;
-    if (auto& records = read.value().records; !records.empty()) {
-      records.front().commit_time = log->committed_at(records.front());
-      co_return std::move(records.front());
-    }
-    from = read.value().next;
-  }
-  co_return std::nullopt;
-}
-
-// Returns the commit time of a record that has been uploaded. A read of it could wait for the
-// object store, even if its segment is still local, because a damaged frame is then fetched.
-std::optional<UnixMillis> uploaded_commit_time(Partition& log, RemoteRecords& remote,
-                                               Offset offset) {
-  const auto cached = log.read_cached(offset, 1, 1);
-  if (cached && !cached->records.empty()) return log.committed_at(cached->records.front());
-  return remote.committed_at(offset);
-}
-
-}  // namespace
 
 // One read of a closed partition's files.
 struct BacklogTracker::Read {
@@ -77,14 +54,15 @@ struct BacklogTracker::Read {
   std::string directory;
   std::optional<Offset> start;  // Entry::start
   std::uint64_t changes = 0;    // Entry::changes before the read
-  bool closing = false;         // the partition may still have been writing its final state
+  Counting how;
 
   std::optional<StoredBacklog> stored = {};  // unset if the read failed
   bool scanned = false;
   std::optional<UnixMillis> committed = {};  // of the first due record, if the scan found it
 
   void run(FileSystem& fs, Tail tail, UnixMillis now) {
-    const auto backlog = read_stored_backlog(fs, directory, row, start, tail, {now});
+    how.now = now;
+    const auto backlog = read_stored_backlog(fs, directory, row, start, tail, how);
     if (!backlog) return;
     stored = backlog.value();
     const std::optional<Offset> first = stored->figures.first_due;
@@ -104,20 +82,45 @@ std::shared_ptr<storage::OpenPartition> BacklogTracker::find_open(const TopicPar
   return same ? open : nullptr;
 }
 
+const BacklogTracker::Entry* BacklogTracker::entry_of(const TopicPartition& id,
+                                                      const Assignment& row) const {
+  const auto at = entries_.find(id);
+  return at != entries_.end() && same_ownership(at->second.row, row) ? &at->second : nullptr;
+}
+
+// The ages of inherited records, and their last delays, are known only after a refresh. A tracker
+// that is never refreshed does without them.
+bool BacklogTracker::is_counted(const storage::OpenPartition& open, const Assignment& row) const {
+  if (!open.knows_counts() || storage::is_being_rebuilt(row, open.log->view()->hwm)) return false;
+  const Entry* entry = entry_of(open.id, row);
+  return !followed_ || (entry != nullptr && entry->counted) || !open.has_inherited_backlog();
+}
+
+std::optional<std::vector<SeenConsumer>> BacklogTracker::holders(const TopicPartition& id,
+                                                                 const Assignment& row) const {
+  if (const auto open = find_open(id, row)) {
+    return open->knows_counts() ? std::optional(open->delivery->holders()) : std::nullopt;
+  }
+  const Entry* entry = entry_of(id, row);
+  if (row.used && (entry == nullptr || !entry->figures)) return std::nullopt;
+  return std::vector<SeenConsumer>();
+}
+
 std::optional<PartitionBacklog> BacklogTracker::find(const TopicPartition& id,
                                                      const Assignment& row) const {
   PartitionBacklog found;
-  if (!row.used) return found;
-  const auto at = entries_.find(id);
-  const Entry* entry =
-      at != entries_.end() && same_ownership(at->second.row, row) ? &at->second : nullptr;
+  if (!row.used) return storage::is_being_rebuilt(row) ? std::nullopt : std::optional(found);
+  const Entry* entry = entry_of(id, row);
   if (const auto open = find_open(id, row)) {
+    if (!is_counted(*open, row)) return std::nullopt;
     found.figures = figures_of(*open);
-    if (at != entries_.end())
+    found.figures.behind_key = open->delivery->behind_keys();
+    if (const auto at = entries_.find(id); at != entries_.end())
       found.per_ks = at->second.rates.per_ks(env_.clock.mono(), counts_of(*open));
   } else if (entry != nullptr && entry->figures) {
     found.figures = *entry->figures;
-    found.figures.in_flight = 0;
+    if (found.figures.delayed + found.figures.exhausted > 0)
+      found.figures.behind_key = std::min(entry->behind_key, found.ready());
   } else {
     return std::nullopt;
   }
@@ -163,13 +166,13 @@ void BacklogTracker::count_bytes(const TopicPartition& id, const Topic& topic,
   found.held = std::move(freeing.held);
 }
 
-// REQUIRES: the entry has the current figures of `open`.
-void BacklogTracker::sample_growth(const storage::OpenPartition& open, Entry& entry) const {
+void BacklogTracker::sample_growth(const storage::OpenPartition& open,
+                                   const BacklogFigures& figures, Entry& entry) const {
   const std::uint64_t written = open.log->stats().log.frame_bytes;
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRow* topic = view->topics.find(open.id.topic);
   if (topic == nullptr || (written == 0 && !entry.history)) return;
-  PartitionBacklog found{.figures = *entry.figures, .counted_bytes = entry.figures->size_bytes};
+  PartitionBacklog found{.figures = figures, .counted_bytes = figures.size_bytes};
   count_bytes(open.id, topic->topic, found);
   const GrowthHistory::Sizes sizes{written, found.counted_bytes};
   if (!entry.history) entry.history = std::make_unique<GrowthHistory>(env_.clock.mono(), sizes);
@@ -180,7 +183,21 @@ void BacklogTracker::opened(const storage::OpenPartition& partition) {
   Entry& entry = entries_[partition.id];
   entry.opening = partition.delivery;
   entry.rates = {env_.clock.mono(), counts_of(partition)};
+  entry.figures.reset();
   files_changed(partition.id);
+}
+
+// The last figures stand until the files have been read, so that closing leaves no gap.
+void BacklogTracker::closed(const storage::OpenPartition& partition) {
+  const auto at = entries_.find(partition.id);
+  if (at == entries_.end()) return;
+  Entry& entry = at->second;
+  entry.opening.reset();
+  files_changed(partition.id);
+  const bool is_same = entry.row.incarnation == partition.incarnation &&
+                       entry.row.owned_by_move == partition.by_move;
+  if (!is_same || !entry.was_open || partition.log->hwm() < partition.end_at_open) return;
+  if (const BacklogFigures last = figures_of(partition); last.in_flight == 0) entry.figures = last;
 }
 
 void BacklogTracker::files_changed(const TopicPartition& id) {
@@ -208,21 +225,32 @@ Task<void> BacklogTracker::refresh() {
   follow_assignments();
   follow_log_starts();
   co_await read_closed();
-  date_remote_records();
-  co_await read_hidden_waits();
-  co_await read_open();
-  for (auto& [id, entry] : entries_) {
-    if (!entry.oldest || !find_open(id, entry.row)) continue;
-    co_await read_longest(id, entry, false);
-    co_await read_longest(id, entry, true);
-  }
   co_await scan_closed();
+  co_await open_uncounted();
+  date_remote_records();
+  co_await count_open();
+  const auto uncounted = static_cast<std::size_t>(std::ranges::count_if(
+      entries_, [](const auto& item) { return item.second.row.used && !item.second.counted; }));
+  // Partitions that stay uncounted, as without a quorum, must not keep the node busy.
+  pause_ = std::exchange(uncounted_, uncounted) == uncounted ? 2 * pause_ : kRefreshPauseMin;
+}
+
+Task<void> BacklogTracker::await_refresh(Event& metadata_changed, Nanos interval) {
+  pause_ = std::min(pause_, interval);
+  const Deadline due = Deadline::after(env_, uncounted_ > 0 ? pause_ : interval);
+  // A refresh visits every partition, so a node with many pauses for longer.
+  const auto per_partition = std::chrono::microseconds(50);
+  co_await sleep_for(env_,
+                     std::min<Nanos>(kRefreshPauseMin + per_partition * entries_.size(), interval));
+  (void)co_await metadata_changed.wait_until(
+      due, [this] { return metastore_.view()->versions.assignments != followed_; });
 }
 
 // Leaves one entry for each used partition of this node.
 void BacklogTracker::follow_assignments() {
   const metastore::ViewPtr view = metastore_.view();
   const std::string& self = partitions_.data().identity().node_id;
+  followed_ = view->versions.assignments;
   std::map<TopicPartition, Entry> owned;
   used_.for_each(*view, [&](const auto& topic, PartitionId p, const Assignment& row) {
     if (row.owner_node != self) return;
@@ -263,10 +291,15 @@ std::optional<BacklogTracker::Read> BacklogTracker::prepare_read(const TopicPart
     entry.figures.reset();
     return std::nullopt;
   }
-  // After a failover, the partition may still be open as a follower, with acks yet to be stored.
-  const bool closing = !entry.opening.expired() || partitions_.find_replica(id) != nullptr;
-  return Read{id,          entry.row,     datadir::partition_path(*disk, id),
-              entry.start, entry.changes, closing};
+  // It is closing, or still open as a follower, and has yet to store its last acks.
+  if (!entry.opening.expired() || partitions_.find_replica(id) != nullptr) return std::nullopt;
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::TopicRow* topic = view->topics.find(id.topic);
+  if (topic == nullptr) return std::nullopt;
+  const Counting how{.setback = partitions_.clock_setback(),
+                     .max_deliveries = topic->topic.max_deliveries,
+                     .ordered = topic->topic.ordering.ordered};
+  return Read{id, entry.row, datadir::partition_path(*disk, id), entry.start, entry.changes, how};
 }
 
 Task<void> BacklogTracker::read(std::vector<Read> reads, Tail tail) {
@@ -296,10 +329,17 @@ void BacklogTracker::store(const Read& read) {
     return;
   }
   const BacklogFigures& figures = read.stored->figures;
-  entry.figures = figures;
   entry.complete = read.stored->complete;
   entry.next_due = read.stored->next_due;
-  entry.current = !read.closing;
+  entry.current = true;
+  entry.needs_opening = read.stored->has_leases || (read.stored->is_approximate && !entry.was_open);
+  if (entry.needs_opening) {
+    entry.counted = false;
+    entry.figures.reset();
+  } else if (entry.complete) {  // otherwise the scan of its tail follows
+    entry.counted = true;
+    entry.figures = figures;
+  }
   if (!entry.oldest || entry.oldest->offset != figures.first_due) entry.longest_due.reset();
   entry.longest_ready = entry.longest_due;
   if (!figures.first_due) {
@@ -327,119 +367,53 @@ Task<void> BacklogTracker::read_closed() {
   if (!batch.empty()) co_await read(std::move(batch), Tail::skip);
 }
 
-// Consumers read only as many records as they need, which may not show what is delayed, or what
-// waits behind its key.
-Task<void> BacklogTracker::read_hidden_waits() {
-  const Deadline end = Deadline::after(env_, std::chrono::milliseconds(200));
+// An open partition is opened once more, which gives it its topic's settings.
+bool BacklogTracker::must_open(const TopicPartition& id, const Entry& entry) const {
+  if (!entry.row.used || entry.counted || env_.clock.mono() < entry.retry_at) return false;
+  return entry.needs_opening || partitions_.find_replica(id) != nullptr;
+}
+
+Task<void> BacklogTracker::open_uncounted() {
+  std::vector<TopicPartition> ids;
   for (const auto& [id, entry] : entries_) {
-    std::shared_ptr<delivery::Delivery> consumers;
-    bool has_keys = false;
-    if (const auto open = find_open(id, entry.row)) {
-      consumers = open->delivery;
-      has_keys = open->deduplicator != nullptr;
-    }
-    if (!consumers || consumers->stats().backlog() == 0) continue;
-    co_await consumers->read_last_due_times(end);
-    const delivery::DeliveryStats stats = consumers->stats();
-    if (!has_keys || stats.in_flight + stats.delayed + stats.exhausted == 0) continue;
-    // After a failure the figure is too low, and the next refresh tries again.
-    (void)co_await consumers->read_keys(stats.frontier.plus(stats.lag),
-                                        delivery::KeyReader::observer, end);
+    if (must_open(id, entry)) ids.push_back(id);
   }
+  if (ids.empty()) co_return;
+  const Deadline end = Deadline::after(env_, kScanTimeMax);
+  ConcurrentTasks openers(env_);
+  for (std::size_t i = 0; i < kOpenedAtOnce; ++i) openers.add(open_each(ids, end));
+  co_await openers.run();
 }
 
-// Reads the first due record of each open partition, if it has changed.
-Task<void> BacklogTracker::read_open() {
+Task<bool> BacklogTracker::open_each(std::vector<TopicPartition>& ids, Deadline end) {
+  while (!ids.empty() && !end.passed(env_) && may_open_()) {
+    const TopicPartition id = std::move(ids.back());
+    ids.pop_back();
+    Entry& entry = entries_.at(id);
+    if (!co_await open_(id, entry.row.incarnation))
+      entry.retry_at = env_.clock.mono() + kOpenRetryDelay;
+  }
+  co_return true;
+}
+
+Task<void> BacklogTracker::count_open() {
+  // What is read about a partition that is still collecting may be outdated at once.
+  std::vector<Entry*> collected;
   for (auto& [id, entry] : entries_) {
-    std::shared_ptr<Partition> log;
-    std::string directory;
-    if (const auto open = find_open(id, entry.row)) {
-      entry.rates.sample(env_.clock.mono(), counts_of(*open));
-      entry.figures = figures_of(*open);
-      entry.figures->first_due = open->delivery->first_due();
-      sample_growth(*open, entry);
-      log = open->log;
-      directory = open->directory;
-    }
-    if (!log) continue;
-    if (!entry.figures->first_due) {
-      entry.oldest.reset();
-      entry.longest_due = entry.longest_ready = std::nullopt;
-      continue;
-    }
-    const Offset first = *entry.figures->first_due;
-    if (entry.oldest && entry.oldest->exact && entry.oldest->offset == first) continue;
-    // Keep the last value if the read fails: a bad disk must not clear an alert.
-    std::optional<UnixMillis> committed, due;
-    const auto remote = partitions_.remote_records(id);
-    if (remote && first < remote->range().value_or(RemoteRange{}).end) {
-      committed = uploaded_commit_time(*log, *remote, first);
-      if (!committed && !entry.oldest) {
-        // The time of a local file is an upper bound until this node knows the segment.
-        auto job = [&fs = env_.fs, directory, row = entry.row, start = entry.start] {
-          return read_stored_backlog(fs, directory, row, start, Tail::skip);
-        };
-        const auto stored =
-            co_await blocking(env_, "backlog of a tiered partition", std::move(job));
-        if (stored) entry.oldest = OldestUnacked{first, stored.value().segment_written, false};
-      }
-    } else if (const auto record = co_await first_readable(std::move(log), first)) {
-      committed = record->commit_time;
-      if (!record->attributes.empty()) due = due_time(record->attributes, record->commit_time);
-      // After a crash, a delay is known only once its record has been read.
-      if (const auto open = find_open(id, entry.row); open && due)
-        open->delivery->note_due_time(record->offset, *due);
-      // A record can be rescheduled to a time before that in its attributes.
-      if (due) due = std::min(*due, env_.clock.wall_millis());
-    }
-    if (committed)
-      entry.oldest = OldestUnacked{first, *committed, true, false, due.value_or(UnixMillis(0))};
+    if (entry.counted && entry.was_open) continue;
+    if (const auto open = find_open(id, entry.row); open && open->knows_counts())
+      collected.push_back(&entry);
   }
-}
-
-Task<void> BacklogTracker::read_longest(const TopicPartition& id, Entry& entry, bool only_ready) {
-  std::optional<Longest>& known = only_ready ? entry.longest_ready : entry.longest_due;
-  delivery::LongestDue found;
-  std::shared_ptr<Partition> log;
-  if (const auto open = find_open(id, entry.row)) {
-    found = open->delivery->longest_due(only_ready);
-    log = open->log;
-  }
-  if (!log) co_return;
-  const UnixMillis now = env_.clock.wall_millis();
-  Longest longest;
-  if (found.since)
-    longest.waited_until =
-        now.plus((*found.since - env_.clock.mono()) / std::chrono::milliseconds(1));
-  const auto remote = partitions_.remote_records(id);
-  if (!found.record) {
-    // Every such message has waited, or there is none.
-  } else if (entry.oldest && entry.oldest->offset == *found.record) {
-    longest.record = entry.oldest;
-  } else if (known && known->record && known->record->offset == *found.record) {
-    longest.record = known->record;
-  } else if (remote && *found.record < remote->range().value_or(RemoteRange{}).end) {
-    if (const auto committed = uploaded_commit_time(*log, *remote, *found.record))
-      longest.record = OldestUnacked{*found.record, *committed};
-  } else if (const auto record = co_await first_readable(std::move(log), *found.record)) {
-    const UnixMillis due =
-        due_time(record->attributes, record->commit_time).value_or(UnixMillis(0));
-    longest.record =
-        OldestUnacked{*found.record, record->commit_time, true, false, std::min(due, now)};
-  }
-  known = longest;
-}
-
-// Replaces the upper bounds for records that are only in the object store, once this node knows
-// their segments.
-void BacklogTracker::date_remote_records() {
+  co_await read_hidden_waits();
+  co_await read_open();
   for (auto& [id, entry] : entries_) {
-    if (!entry.oldest || entry.oldest->exact || !entry.oldest->remote) continue;
-    const auto remote = partitions_.remote_records(id);
-    const auto committed = remote ? remote->committed_at(entry.oldest->offset) : std::nullopt;
-    if (!committed) continue;
-    entry.oldest->committed = *committed;
-    entry.oldest->exact = true;
+    if (!entry.oldest || !find_open(id, entry.row)) continue;
+    co_await read_longest(id, entry, false);
+    co_await read_longest(id, entry, true);
+  }
+  for (Entry* entry : collected) {
+    entry->counted = entry->was_open = true;
+    entry->needs_opening = false;
   }
 }
 
@@ -448,7 +422,7 @@ Task<void> BacklogTracker::scan_closed() {
   const Deadline end = Deadline::after(env_, kScanTimeMax);
   for (auto& [id, entry] : entries_) {
     const bool exact = entry.complete && !entry.age_needs_scan();
-    if (!entry.current || exact) continue;
+    if (!entry.current || entry.needs_opening || exact) continue;
     std::vector<Read> one;
     if (auto prepared = prepare_read(id, entry)) one.push_back(std::move(*prepared));
     if (!one.empty()) co_await read(std::move(one), Tail::scan);

@@ -1,12 +1,13 @@
 #include "internal/messages/backlog/consumer_queries.h"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 
 #include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
-#include "internal/storage/partitions/partitions.h"
+#include "internal/messages/backlog/backlog_tracker.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
 
@@ -34,6 +35,14 @@ std::vector<SeenConsumer> merge_sightings(std::vector<SeenConsumer> all) {
   return merged;
 }
 
+metastore::TopicRowPtr topic_with(const metastore::State& state, Incarnation incarnation) {
+  metastore::TopicRowPtr found;
+  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
+    if (row->topic.incarnation == incarnation) found = row;
+  });
+  return found;
+}
+
 // Keeps those that hold the most leases. Returns whether any were left out.
 bool limit_list(std::vector<SeenConsumer>& consumers) {
   if (consumers.size() <= kConsumersListedMax) return false;
@@ -54,17 +63,27 @@ Task<messages::ConsumerList> ConsumerQueries::list(Incarnation topic) {
   for (auto& [node, answer] : reports) answer = calls.add(ask(node, topic));
   co_await calls.run();
   messages::ConsumerList out;
+  std::set<std::pair<std::string, std::uint32_t>> counted;  // by node and partition
   for (const auto& [node, slot] : reports) {
     Result<wire::ConsumerReport>& answer = slot->value();
     if (!answer) {
       out.unavailable_nodes[node] = answer.error().text();
       continue;
     }
+    for (const std::uint32_t partition : answer.value().counted) counted.emplace(node, partition);
     out.truncated = out.truncated || answer.value().truncated;
     std::ranges::move(answer.value().consumers, std::back_inserter(out.consumers));
   }
   out.consumers = merge_sightings(std::move(out.consumers));
   out.truncated = limit_list(out.consumers) || out.truncated;
+  const metastore::ViewPtr view = metastore_.view();
+  const metastore::TopicRowPtr row = topic_with(*view, topic);
+  if (!row || view->feature_level < kTrueCountsFeatureLevel) co_return out;
+  for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
+    const Assignment& assignment = row->assignments[p];
+    if (assignment.used && !counted.contains({assignment.owner_node, p}))
+      ++out.partitions_unavailable;
+  }
   co_return out;
 }
 
@@ -97,17 +116,19 @@ wire::ConsumerReport ConsumerQueries::report(Incarnation topic) const {
   const Nanos now = env_.clock.mono();
   std::vector<SeenConsumer> all = table_.of(now, topic);
   const metastore::ViewPtr view = metastore_.view();
-  view->topics.for_each([&](const metastore::TopicRowPtr& row) {
-    if (row->topic.incarnation != topic || view->feature_level < kCausesFeatureLevel) return;
-    for (PartitionId p(0); p.value() < row->assignments.size(); p = p.next()) {
-      const auto open = partitions_.find_open({row->topic.name, p});
-      if (open && open->incarnation == topic && row->assignments[p.value()].owner_node == node_id_)
-        std::ranges::move(open->delivery->holders(), std::back_inserter(all));
-    }
-  });
+  const metastore::TopicRowPtr row =
+      view->feature_level >= kCausesFeatureLevel ? topic_with(*view, topic) : nullptr;
+  std::vector<std::uint32_t> counted;
+  for (std::uint32_t p = 0; row && p < row->assignments.size(); ++p) {
+    if (row->assignments[p].owner_node != node_id_) continue;
+    auto holders = tracker_.holders({row->topic.name, PartitionId(p)}, row->assignments[p]);
+    if (!holders) continue;
+    std::ranges::move(*holders, std::back_inserter(all));
+    if (view->feature_level >= kTrueCountsFeatureLevel) counted.push_back(p);
+  }
   all = merge_sightings(std::move(all));
   const bool truncated = limit_list(all) || table_.is_incomplete(now, topic);
-  return {std::move(all), truncated};
+  return {std::move(all), truncated, std::move(counted)};
 }
 
 }  // namespace narad::backlog

@@ -11,21 +11,19 @@
 #include "internal/messages/backlog/consumer_table.h"
 #include "internal/messages/interface/consumers.h"
 
-namespace narad::storage {
-class Partitions;
-}
-
 namespace narad::backlog {
+
+class BacklogTracker;
 
 class ConsumerQueries final : public messages::Consumers {
  public:
   // The references must outlive this object. `peers` is null on a node without peers.
   ConsumerQueries(Env& env, std::string node_id, const metastore::Proposer& metastore,
-                  const storage::Partitions& partitions, peer::Caller* peers)
+                  const BacklogTracker& tracker, peer::Caller* peers)
       : env_(env),
         node_id_(std::move(node_id)),
         metastore_(metastore),
-        partitions_(partitions),
+        tracker_(tracker),
         peers_(peers) {}
 
   void add_route(peer::Server& server);
@@ -47,7 +45,7 @@ class ConsumerQueries final : public messages::Consumers {
   Env& env_;
   const std::string node_id_;
   const metastore::Proposer& metastore_;
-  const storage::Partitions& partitions_;
+  const BacklogTracker& tracker_;
   peer::Caller* const peers_;
   ConsumerTable table_;
 };

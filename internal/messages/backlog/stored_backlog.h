@@ -24,7 +24,7 @@ struct BacklogFigures {
   Offset first_unacked{0};  // not below the oldest retained record
   std::uint64_t delayed = 0;
   std::uint64_t exhausted = 0;
-  // The first unacked record that is not delayed. Only a refresh of the tracker sets it.
+  // The first unacked record that is not delayed. It is set only when files are read.
   std::optional<Offset> first_due = {};
   std::uint64_t behind_key = 0;      // the files do not show it
   std::uint64_t frontier_bytes = 0;  // the part of `size_bytes` from `first_unacked` on

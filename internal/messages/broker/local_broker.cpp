@@ -6,7 +6,6 @@
 #include "internal/core/model/attributes.h"
 #include "internal/core/model/store_errors.h"
 #include "internal/storage/deduplication/deduplicator.h"
-#include "internal/storage/partitions/upload_lag.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -27,14 +26,6 @@ constexpr Nanos kTakesExhaustedFor = std::chrono::minutes(1);
 constexpr Nanos kAssignmentWaitMax = std::chrono::milliseconds(200);
 // The limit on keys and payloads for take_exhausted(), whose records must fit one commit call.
 constexpr std::uint64_t kExhaustedBytes = 4u << 20;
-
-PartitionStat with_records_in_store(PartitionStat stat, const RemoteLog& remote) {
-  stat.oldest_offset = remote.start;
-  stat.next_offset = stat.high_watermark = remote.end;
-  stat.consumers = ConsumerProgress{remote.start, remote.end.minus(remote.start), 0};
-  stat.commits_wait = storage::kRebuildingText;
-  return stat;
-}
 
 // Whether a commit of the batch would cost hardly more than that of one record.
 bool is_small(const CommitBatch& batch) {
@@ -344,63 +335,6 @@ Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
     if (record.offset == offset) co_return std::optional<StoredRecord>(std::move(record));
   }
   co_return Error(Errc::gone, cat("the record at offset ", offset, " is unreadable"));
-}
-
-Task<Result<std::vector<PartitionStat>>> LocalBroker::stats(std::string name,
-                                                            Incarnation incarnation,
-                                                            std::vector<PartitionId> partitions) {
-  NARAD_CO_TRY(auto topic, row(name, incarnation));
-  std::vector<PartitionStat> stats;
-  for (const PartitionId p : partitions) {
-    if (p.value() >= topic->assignments.size()) {
-      co_return Error(Errc::not_found, "no such partition");
-    }
-    NARAD_CO_TRY(auto one, co_await stat(TopicPartition{name, p}, topic));
-    stats.push_back(std::move(one));
-  }
-  co_return stats;
-}
-
-Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::TopicRowPtr row) {
-  const Assignment& assignment = row->assignments[id.partition.value()];
-  PartitionStat stat;
-  stat.index = id.partition;
-  stat.owner_node = assignment.owner_node;
-  stat.segments = 1;  // the API reports one segment even for an unused partition
-  stat.consumers.emplace();
-  const auto opened = co_await open_for(Purpose::read, *row, id);
-  if (!opened && opened.error().has(storage::kRebuilding))
-    co_return with_records_in_store(stat, assignment.remote);
-  if (!opened) co_return opened.error();
-  if (!opened.value()) co_return stat;
-  const storage::Pin& pin = *opened.value();
-  // Until the followers' acks are merged, a damaged consumer state makes the backlog too high.
-  if (const auto role = pin->role;
-      pin->standing().doubts_consumers && pin->delivery->stats().state_unreadable_total > 0)
-    co_await role->gather_consumers();
-  const seglog::LogStats log = pin->log->stats().log;
-  stat.segments = log.segments;
-  stat.oldest_offset = log.oldest;
-  stat.next_offset = pin->log->log_end();
-  stat.high_watermark = pin->log->hwm();
-  stat.size_bytes = log.bytes;
-  if (pin->role) stat.commits_wait = pin->role->why_waiting();
-  const delivery::DeliveryStats consumers = pin->delivery->stats();
-  stat.consumers = ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight,
-                                    consumers.delayed, consumers.exhausted};
-  // A lone segment was last modified by the last commit.
-  UnixMillis oldest = log.segments > 1 ? log.oldest_mtime : log.last_commit;
-  const seglog::LogViewPtr local = pin->log->view();
-  if (log.oldest < local->oldest()) {
-    const auto remote = partitions_.remote_records(id);
-    oldest = remote ? remote->committed_at(log.oldest).value_or(UnixMillis(0)) : UnixMillis(0);
-  }
-  stat.oldest_segment_at_s = oldest.value() / 1000;
-  const storage::UploadLag lag =
-      storage::upload_lag(row->topic, assignment.remote, *local, env_.clock.wall_millis());
-  stat.upload_lag_bytes = lag.bytes;
-  stat.upload_lag_ms = lag.ms;
-  co_return stat;
 }
 
 // ---- dead letters ----------------------------------------------------------------------------

@@ -94,6 +94,10 @@ class LocalBroker {
   // Returns statistics in the order of `partitions`. Errors: not_found, not_owner, unavailable.
   Task<Result<std::vector<PartitionStat>>> stats(std::string topic, Incarnation incarnation,
                                                  std::vector<PartitionId> partitions);
+  // Opens the partition with the settings that its counts depend on. Returns nullopt if it has
+  // never been used. Errors: those of storage::may_serve() and Partitions::open().
+  Task<Result<std::optional<storage::Pin>>> open_to_count(TopicPartition id,
+                                                          Incarnation incarnation);
   // See dispatch::CommitTarget::commit(). Fails with not_owner if another node owns the partition.
   Task<Result<CommitOutcome>> commit(TopicPartition id, CommitBatch batch);
   // From now on, a small batch first waits as long as `delay` says, to share a write with others.

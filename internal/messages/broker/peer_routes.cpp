@@ -95,6 +95,10 @@ Task<http::Response> stats(LocalBroker* local, http::Request request) {
     out.push_back({s.index, s.segments, s.oldest_offset, s.next_offset, s.high_watermark,
                    s.size_bytes, s.oldest_segment_at_s});
     if (c.with_consumers) out.back().consumers = s.consumers;
+    // An older node could not read that the counts are incomplete.
+    if (auto& counts = out.back().consumers;
+        counts && local->feature_level() < kTrueCountsFeatureLevel)
+      counts->complete = true;
     out.back().commits_wait = s.commits_wait;
     out.back().upload_lag_bytes = s.upload_lag_bytes;
     out.back().upload_lag_ms = s.upload_lag_ms;

@@ -43,6 +43,13 @@ struct TopicBacklog {
   HeldSpace held = {};
   PartitionId held_in{0};
   std::vector<DiskShare> on_disks = {};
+  // The messages that a child has yet to get from its parent. They are no part of the other
+  // figures.
+  struct InParent {
+    std::uint64_t messages = 0;
+    bool complete = true;  // every partition of the parent is counted
+  };
+  std::optional<InParent> in_parent = {};  // unset for other topics, and below feature level 14
 
   std::uint64_t ready() const {
     return messages - std::min(messages, in_flight + delayed + exhausted);
@@ -83,7 +90,8 @@ class Backlogs {
  public:
   virtual ~Backlogs() = default;
   // Returns one entry for each of `topics`, in the same order. Makes at most one call to each node,
-  // opens no log, needs no leader, and returns within 2 s. REQUIRES: `topics` is sorted by name.
+  // waits for no log to open, needs no leader, and returns within 2 s. REQUIRES: `topics` is sorted
+  // by name.
   virtual Task<BacklogSummary> summarize(std::vector<metastore::TopicRowPtr> topics) = 0;
   // Call before adding messages to a topic that has_limits(). Fails with busy and
   // reasons::kTopicFull while the topic is known to be full. Asks the owners again if `interval`

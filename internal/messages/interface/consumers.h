@@ -24,6 +24,7 @@ struct ConsumerList {
   std::vector<SeenConsumer> consumers;  // by user, client and address
   bool truncated = false;               // by kConsumersListedMax or kConsumersPerNodeMax
   std::map<std::string, std::string> unavailable_nodes;  // node id -> why it did not report
+  std::uint64_t partitions_unavailable = 0;  // their leases are not counted; 0 below level 14
 };
 
 class Consumers {

@@ -164,7 +164,7 @@ Monitor::Monitor(Env& env, Parts parts, Options options)
       data_(parts.partitions.data()),
       interval_(options_.scraped ? kInterval : kIntervalWithoutHttp),
       tracker_(env, parts.metastore, parts.partitions),
-      consumers_(env, data_.identity().node_id, parts.metastore, parts.partitions, parts.peers),
+      consumers_(env, data_.identity().node_id, parts.metastore, tracker_, parts.peers),
       queries_(env, data_.identity().node_id, parts.metastore, tracker_, consumers_.table(),
                parts.peers),
       tasks_(env) {
@@ -183,9 +183,11 @@ void Monitor::start(Sources sources) {
   tasks_.spawn("metrics", vitals_loop());
   tasks_.spawn("disk space", space_loop());
   tasks_.spawn("inventory", inventory_loop());
+  if (options_.tracks_backlog) {
+    polled("backlog");
+    tasks_.spawn("backlog", backlog_loop());
+  }
   if (!options_.scraped) return;
-  polled("backlog");
-  tasks_.spawn("backlog", backlog_loop());
   tasks_.spawn("process metrics", process_loop(env_, parts_.registry, options_.started_at));
 }
 
@@ -353,7 +355,7 @@ Task<void> Monitor::backlog_loop() {
     for (const TopicPartition& id : sources_.storage->missing()) tracker_.files_changed(id);
     co_await tracker_.refresh();
     polled("backlog");
-    co_await sleep_for(env_, interval_);
+    co_await tracker_.await_refresh(parts_.metastore.changed(), interval_);
   }
 }
 

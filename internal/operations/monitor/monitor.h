@@ -55,9 +55,10 @@ class NodeMetrics;
 class Monitor {
  public:
   struct Options {
-    bool scraped = true;      // false on a node without HTTP, which then measures less
-    bool contract_3 = false;  // see BalanceMetrics
-    Nanos started_at{0};      // mono clock at process start
+    bool scraped = true;         // false on a node without HTTP, which then measures less
+    bool tracks_backlog = true;  // false: only open partitions have figures, without their ages
+    bool contract_3 = false;     // see BalanceMetrics
+    Nanos started_at{0};         // mono clock at process start
     CertificateSource certificates;
   };
   // The referenced objects must stay valid until stop() has returned.
@@ -94,6 +95,7 @@ class Monitor {
   Task<void> stop();
 
   messages::Backlogs& backlogs() { return queries_; }
+  backlog::BacklogQueries& queries() { return queries_; }
   backlog::BacklogTracker& tracker() { return tracker_; }
   messages::Consumers& consumers() { return consumers_; }
   // Returns the use of the data directory's disk, as last measured.

@@ -195,9 +195,11 @@ void NodeMetrics::publish_unused(const metastore::TopicRow& topic, const std::st
   for (std::uint32_t p = 0; p < topic.assignments.size(); ++p) {
     const Assignment& row = topic.assignments[p];
     if (row.used || row.owner_node != self) continue;
-    publish_gauges({topic.topic.name, PartitionId(p)}, PartitionBacklog{});
+    publish_gauges({topic.topic.name, PartitionId(p)}, storage::is_being_rebuilt(row)
+                                                           ? std::nullopt
+                                                           : std::optional(PartitionBacklog{}));
   }
-  publish_sums(topic, self, std::nullopt);
+  publish_sums(topic, self, TopicSums{});
 }
 
 void NodeMetrics::publish_used(const metastore::State& state, const std::string& self,
@@ -208,10 +210,11 @@ void NodeMetrics::publish_used(const metastore::State& state, const std::string&
     const TopicPartition id{topic.topic.name, p};
     const std::optional<PartitionBacklog> found = backlog.find(id, row);
     publish_gauges(id, found);
-    if (sums.empty() || sums.back().first != &topic) sums.emplace_back(&topic, std::nullopt);
-    if (!found) return;
+    if (sums.empty() || sums.back().first != &topic) sums.emplace_back(&topic, TopicSums{});
     std::optional<TopicSums>& known = sums.back().second;
-    TopicSums& sum = known ? *known : known.emplace(TopicSums{});
+    if (!found) known.reset();
+    if (!known) return;
+    TopicSums& sum = *known;
     sum.bytes += found->figures.size_bytes;
     sum.finished_bytes += found->figures.finished_bytes;
     sum.ready += found->ready();
@@ -222,11 +225,16 @@ void NodeMetrics::publish_used(const metastore::State& state, const std::string&
   for (const auto& [topic, sum] : sums) publish_sums(*topic, self, sum);
 }
 
-// The topic has the series if the size of any of its partitions on this node is known.
+// The topic has the series if this node owns some of its partitions, and knows the figures of all
+// those. A sum over a part of them would pass for the whole.
 void NodeMetrics::publish_sums(const metastore::TopicRow& topic, const std::string& self,
                                std::optional<TopicSums> of_used) {
-  const auto is_empty = [&](const Assignment& a) { return !a.used && a.owner_node == self; };
-  const bool known = of_used || std::ranges::any_of(topic.assignments, is_empty);
+  const auto is_own = [&](const Assignment& a) { return a.owner_node == self; };
+  const auto is_rebuilt = [&](const Assignment& a) {
+    return is_own(a) && !a.used && storage::is_being_rebuilt(a);
+  };
+  const bool known = of_used && std::ranges::any_of(topic.assignments, is_own) &&
+                     std::ranges::none_of(topic.assignments, is_rebuilt);
   const TopicSums sums = of_used.value_or(TopicSums{});
   const auto retention_ms = static_cast<double>(topic.topic.retention_ms);
   using Series = std::pair<std::string_view, double>;

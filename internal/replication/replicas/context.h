@@ -97,6 +97,11 @@ class Context {
   // ---- epochs
   // Whether the owner may append the marker of this epoch: no process has ever written in it.
   bool is_unwritten(const TopicPartition& id, RaftIndex epoch) const;
+  // Whether this process has written in that epoch.
+  bool has_written(const TopicPartition& id, RaftIndex epoch) const {
+    const auto found = written_.find(id);
+    return found != written_.end() && found->second.epoch == epoch;
+  }
   // Call before the first write in an epoch.
   void begin_writing(const TopicPartition& id, RaftIndex epoch) { written_[id] = {epoch}; }
   // Records that the partition was closed in good order, so that its epoch can continue.

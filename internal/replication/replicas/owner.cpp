@@ -21,6 +21,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       id_(opened->id),
       incarnation_(opened->incarnation),
       ownership_(opened->by_move),
+      end_at_open_(opened->end_at_open),
       log_(opened->log),
       delivery_(opened->delivery),
       stored_leases_(delivery_->stored_leases()),
@@ -39,6 +40,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       tasks_(context.env) {
   if (delivery_->stats().state_unreadable_total > 0) context_.lacking_acks.insert(id_);
   if (lacks_acks_) delivery_->rewrite();
+  if (const Row row = current()) has_led_before_ = context_.has_written(id_, row->owner_epoch);
   log_->observe_writes(this);
   leases_.observe(this);
   tasks_.spawn("replica owner", run());

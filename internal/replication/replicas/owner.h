@@ -39,6 +39,8 @@ class Owner final : public storage::ReplicaRole,
   Task<Result<void>> share_consumers(Nanos timeout) override;
   void describe(storage::Standing& standing) const override;
   Task<void> gather_consumers() override;
+  bool is_collecting() const override;
+  Task<void> await_collection(Deadline deadline) override;
   std::string why_waiting() const override { return core_.refusal(); }
   void call_followers() override;
   bool busy() const override;
@@ -135,6 +137,8 @@ class Owner final : public storage::ReplicaRole,
   Task<Result<seglog::Chunk>> read_older(seglog::Position from, std::uint64_t bytes_max);
   std::optional<seglog::Chunk> recent_from(seglog::Position from) const;
   Task<void> capture_consumers();
+  // Whether the followers may answer soon.
+  bool can_reach_followers() const;
   // Returns true once the core has a copy with all changes so far.
   Task<bool> capture_now(Deadline deadline);
   // Takes the consumer state that a follower has offered.
@@ -158,6 +162,8 @@ class Owner final : public storage::ReplicaRole,
   const TopicPartition id_;
   const Incarnation incarnation_;
   const RaftIndex ownership_;  // Assignment::owned_by_move
+  const Offset end_at_open_;
+  bool has_led_before_ = false;  // this process, in this epoch, before the partition was closed
   const std::shared_ptr<Partition> log_;
   const std::shared_ptr<delivery::Delivery> delivery_;
   delivery::StoredLeases& stored_leases_;

@@ -71,16 +71,26 @@ Task<void> Owner::flush(Deadline deadline) {
 
 // ---- merging -----------------------------------------------------------------------------------
 
+bool Owner::can_reach_followers() const {
+  return current() && !stopped_ && core_.refusal().empty() &&
+         !context_.metastore.leader().node.empty();
+}
+
 Task<void> Owner::gather_consumers() {
-  const Deadline deadline = Deadline::after(context_.env, context_.options.silence);
-  const auto is_worth_waiting = [this] {
-    const Row row = current();
-    return row && !stopped_ && !core_.consumers_gathered(*row) && core_.refusal().empty() &&
-           !context_.metastore.leader().node.empty();
-  };
-  while (is_worth_waiting() && !deadline.passed(context_.env))
-    (void)co_await progress_.wait_for(deadline.left(context_.env));
+  (void)co_await progress_.wait_until(
+      Deadline::after(context_.env, context_.options.silence),
+      [this] { return !can_reach_followers() || core_.consumers_gathered(*current()); });
   doubts_consumers_ = false;
+}
+
+// The journal begins once the followers have offered their state.
+bool Owner::is_collecting() const {
+  return lacks_acks_ || log_->hwm() < end_at_open_ || (!has_led_before_ && !leases_.has_begun());
+}
+
+Task<void> Owner::await_collection(Deadline deadline) {
+  (void)co_await progress_.wait_until(
+      deadline, [this] { return !is_collecting() || !can_reach_followers(); });
 }
 
 // Without the acks, the whole partition is delivered again. That is worth a wait for an election or
@@ -95,6 +105,7 @@ Task<void> Owner::await_acks() {
   }
   lacks_acks_ = false;
   context_.lacking_acks.erase(id_);
+  progress_.notify_all();
   context_.partitions.wake_topic(id_.topic);
 }
 

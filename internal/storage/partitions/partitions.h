@@ -18,6 +18,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/metastore.h"
+#include "internal/core/model/clock_setback.h"
 #include "internal/core/model/memory_budget.h"
 #include "internal/storage/datadir/data_dir.h"
 #include "internal/storage/delivery/delivery.h"
@@ -56,6 +57,10 @@ class ReplicaRole {
   virtual void describe(Standing& standing) const {}
   // Waits briefly until the owner has taken over the consumer state of its followers.
   virtual Task<void> gather_consumers() { co_return; }
+  // Whether a new owner has yet to learn from its followers what is committed, settled and leased.
+  virtual bool is_collecting() const { return false; }
+  // Waits until it has, unless it cannot reach them.
+  virtual Task<void> await_collection(Deadline deadline) { co_return; }
   // Whether the partition should not be closed as idle.
   virtual bool busy() const = 0;
   // Ends the work. Called once, while the log is still open.
@@ -88,6 +93,10 @@ struct OpenPartition {
   bool follower() const { return delivery == nullptr; }
   // Returns what the partition itself knows about whether it may serve. REQUIRES: !follower().
   Standing standing() const;
+  // Whether records from before this opening are unsettled. REQUIRES: !follower().
+  bool has_inherited_backlog() const { return delivery->stats().frontier < end_at_open; }
+  // Whether its counts of messages and leases are true. REQUIRES: !follower().
+  bool knows_counts() const { return !role || !role->is_collecting() || !has_inherited_backlog(); }
 };
 
 // Keeps a partition from being closed as idle while the Pin exists. Movable; event loop only.
@@ -207,6 +216,10 @@ class Partitions {
   // `host` may be null. Replicated partitions that are opened without one take no commits.
   void replicate_with(ReplicaHost* host) { host_ = host; }
   const datadir::DataDir& data() const { return data_; }
+  // Returns what converts the dates in the files of a closed partition.
+  ClockSetback clock_setback() const {
+    return options_.clock != nullptr ? options_.clock->setback() : ClockSetback();
+  }
   ConfirmedLeases& confirmed_leases() { return *confirmed_leases_; }
   const std::shared_ptr<PaddingBudget>& padding() const { return padding_; }
   // Waits until the cluster's feature level allows files to be padded, and lets them.

@@ -1,6 +1,6 @@
 // What a replicated partition's consumers, children and dead-letter topic see of a failover. Node 2
 // is the first owner.
-#include "internal/messages/backlog/backlog_tracker.h"
+#include "internal/messages/interface/backlogs.h"
 #include "internal/messages/interface/queues.h"
 #include "internal/operations/interface/replicas.h"
 #include "internal/testing/nodetest/fanout_for_test.h"
@@ -13,6 +13,7 @@ using namespace std::chrono_literals;
 class ConsumerFailover : public FanoutTest {
  protected:
   void SetUp() override {
+    options.tracks_backlog = true;
     options.wrap_dead_letter_target = [this](dispatch::CommitTarget& inner) {
       return std::make_unique<ScriptedTarget>(inner, script);
     };
@@ -293,25 +294,16 @@ TEST_F(ConsumerFailover, OwnerDiesWhileItsSuccessorsAcksAreRepaired_ItWaitsForTh
   EXPECT_EQ(deliveries(), Counts{});
 }
 
-Task<bool> refresh_backlog(backlog::BacklogTracker& tracker) {
-  co_await tracker.refresh();
-  co_return true;
-}
-
 TEST_F(ConsumerFailover, BacklogOfASuccessorThatNobodyPolls_IncludesTheLastAcks) {
   produce(5);
   c.sim.run_for(10s);
   settle(lease().at(0), SettleMode::ack);
   c.sim.run_for(200ms);
   lose_owner();
-  Node& successor = c.running(3).node;
-  backlog::BacklogTracker tracker(c.machine(3).env(), successor.metastore(),
-                                  successor.partitions());
-  c.on(3, refresh_backlog(tracker));  // before the ack is stored
-  c.sim.run_for(5s);
-  c.on(3, refresh_backlog(tracker));
-  const auto found = tracker.find({"orders", PartitionId(0)}, row(parent));
-  EXPECT_EQ(found.value_or(backlog::PartitionBacklog{}).figures.backlog, 4u);
+  c.sim.run_for(1s);
+  const auto summary =
+      c.on(1, c.running(1).node.backlogs().summarize({c.broker(1).view()->topics.get("orders")}));
+  EXPECT_EQ(summary.topics.at(0).messages, 4u);
 }
 
 TEST_F(ConsumerFailover, Child_GetsEachLaterRecordOnce) {

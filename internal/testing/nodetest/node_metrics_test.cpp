@@ -193,7 +193,7 @@ TEST_F(Measured, ClosedPartition_HasItsGaugesAfterARestartAndStaysClosed) {
   EXPECT_FALSE(is_open());
 }
 
-TEST_F(Measured, ClosedPartitionAfterACrash_CountsCommitsPastTheStoredWatermark) {
+TEST_F(Measured, PartitionAfterACrash_CountsCommitsPastTheStoredWatermark) {
   produce(1);
   sim.run_for(10s);
   const std::string path = segments_in(machine, "orders").at(0);
@@ -207,7 +207,6 @@ TEST_F(Measured, ClosedPartitionAfterACrash_CountsCommitsPastTheStoredWatermark)
   boot();
   EXPECT_NEAR(age_after(5s), 76, 3) << "from the record, not from the file's time";
   EXPECT_EQ(gauge("narad_consumer_lag_messages"), 3);
-  EXPECT_FALSE(is_open());
 }
 
 TEST_F(Measured, ClosedPartition_FollowsRetentionAndALaterUse) {
@@ -235,6 +234,7 @@ TEST_F(Measured, PartitionWhoseFilesAreGone_HasNoGaugesInsteadOfZeros) {
   boot();
   sim.run_for(5s);
   EXPECT_EQ(registry().expose().find("narad_consumer_lag_messages{"), std::string::npos);
+  EXPECT_EQ(registry().expose().find("narad_ready_messages{"), std::string::npos);
   const auto topic = broker().view()->topics.get("orders");
   EXPECT_EQ(run(running().node.backlogs().summarize({topic})).topics.at(0).partitions_unavailable,
             1u);

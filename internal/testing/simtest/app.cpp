@@ -52,6 +52,7 @@ App::App(Env& env, World& world, int index)
             [&] {
               node::NodeOptions options;
               options.serve_http = false;
+              options.tracks_backlog = world.plan_.scenario == kLeasesScenario;
               options.log = world.knobs_.log;
               options.store_chunk_bytes = 1000;
               if (world.store_) options.cache_bytes = 4000;  // so that reads reach the store

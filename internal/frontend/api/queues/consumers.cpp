@@ -40,7 +40,10 @@ Task<http::Response> list_consumers(Context& context, http::Request request) {
     }
     w.end_object();
   }
-  w.end_array().member("truncated", list.truncated).key("unavailable_nodes").begin_array();
+  w.end_array().member("partitions_unavailable", list.partitions_unavailable);
+  w.member("complete",
+           list.partitions_unavailable == 0 && list.unavailable_nodes.empty() && !list.truncated);
+  w.member("truncated", list.truncated).key("unavailable_nodes").begin_array();
   for (const auto& [node, error] : list.unavailable_nodes)
     w.begin_object().member("node", node).member("error", error).end_object();
   http::Response response = http::json_response(200, w.end_array().end_object().take() + '\n');

@@ -60,8 +60,8 @@ std::set<Incarnation> dead_letter_topics(const metastore::State& state) {
 
 bool is_unattended(const Topic& topic, const messages::TopicBacklog& backlog) {
   return backlog.ready() > 0 && backlog.consumers == 0u && backlog.in_flight == 0 &&
-         !topic.paused && topic.children.empty() && !topic.replica &&
-         std::chrono::milliseconds(backlog.ready_age_ms) > kConsumerMemory;
+         backlog.partitions_unavailable == 0 && !topic.paused && topic.children.empty() &&
+         !topic.replica && std::chrono::milliseconds(backlog.ready_age_ms) > kConsumerMemory;
 }
 
 // Writes the members that are present only if the topic needs attention.
@@ -111,6 +111,10 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
     if (state.feature_level >= kCausesFeatureLevel) {
       w.key("failed_per_second").raw(format_rate(backlog.failed_per_ks));
       w.key("dead_lettered_per_second").raw(format_rate(backlog.dead_lettered_per_ks));
+    }
+    if (backlog.in_parent) {
+      w.member("in_parent", backlog.in_parent->messages)
+          .member("in_parent_complete", backlog.in_parent->complete);
     }
     write_risks(w, risks_of(state, rows[i]->topic, backlog, now));
     w.end_object();

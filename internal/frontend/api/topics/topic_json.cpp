@@ -126,6 +126,7 @@ void write_stat_fields(json::Writer& w, const PartitionStat& s) {
         .member("in_flight", s.consumers->in_flight);
     if (s.consumers->delayed != 0) w.member("delayed", s.consumers->delayed);
     if (s.consumers->exhausted != 0) w.member("exhausted", s.consumers->exhausted);
+    if (!s.consumers->complete) w.member("complete", false);
   }
 }
 

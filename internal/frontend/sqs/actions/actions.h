@@ -7,6 +7,7 @@
 #include "internal/frontend/api/context.h"
 #include "internal/frontend/api/gate.h"
 #include "internal/frontend/sqs/faults.h"
+#include "internal/frontend/sqs/known_counts.h"
 #include "internal/frontend/sqs/parameters.h"
 #include "internal/frontend/sqs/recent_messages.h"
 #include "internal/frontend/sqs/unbound_sources.h"
@@ -24,6 +25,7 @@ struct Shared {
   ExpectedArrivals dead_letters = {};  // a receive may move one to the dead-letter queue
   FirstReceives first_receives = {};
   UnboundSources unbound_sources = {};
+  KnownCounts counts = {};
   // The queues that are being purged. A request's frame may outlive this object.
   const std::shared_ptr<std::set<Incarnation>> purging = std::make_shared<std::set<Incarnation>>();
 };

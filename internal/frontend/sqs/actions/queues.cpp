@@ -130,27 +130,22 @@ Task<Result<void>> adopt_sources(Call& call, const Topic& target) {
   co_return ok();
 }
 
-// A partition whose owner does not respond is left out. No consumer can get its messages either.
-// Without any, the queue would look empty.
 Task<Result<void>> add_counts(Call& call, TextMap& attributes) {
   co_await await_recent_sends(call);
-  NARAD_CO_TRY(const auto stats,
-               co_await call.context.broker.partial_partition_stats(call.topic().name, {}));
-  const auto has_counts = [](const broker::PartitionStat& stat) {
-    return stat.consumers.has_value();
-  };
-  if (std::ranges::none_of(stats, has_counts))
-    co_return Error(Errc::unavailable, "no partition of the queue has reported its messages");
-  std::uint64_t all = 0, hidden = 0, delayed = 0;
-  for (const broker::PartitionStat& stat : stats) {
-    const ConsumerProgress progress = stat.consumers.value_or(ConsumerProgress());
-    all += progress.backlog;
-    hidden += progress.in_flight + progress.exhausted;
-    delayed += progress.delayed;
-  }
-  attributes.emplace(kCountAttributes[0], cat(all - std::min(all, hidden + delayed)));
-  attributes.emplace(kCountAttributes[1], cat(hidden));
-  attributes.emplace(kCountAttributes[2], cat(delayed));
+  broker::Interface& broker = call.context.broker;
+  const auto stats = co_await broker.partial_partition_stats(call.topic().name, {});
+  const metastore::TopicRowPtr queue = broker.view()->topics.get(call.topic().name);
+  if (!queue) co_return no_such_topic();
+  call.shared.counts.forget_deleted(*broker.view());
+  const auto counts =
+      call.shared.counts.count(*queue, stats.value_or(std::vector<broker::PartitionStat>()));
+  if (!counts && !stats) co_return stats.error();
+  if (!counts)
+    co_return Error(Errc::unavailable,
+                    "a partition of the queue has not reported its messages; try again");
+  attributes.emplace(kCountAttributes[0], cat(counts->visible));
+  attributes.emplace(kCountAttributes[1], cat(counts->not_visible));
+  attributes.emplace(kCountAttributes[2], cat(counts->delayed));
   co_return ok();
 }
 

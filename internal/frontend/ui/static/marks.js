@@ -93,12 +93,15 @@ export function relations({topic, deadLettersOf}, show = topicLink) {
 /** @param {Queue} queue */
 export function problems({topic, stats}) {
   const {partitions_unavailable: missing = 0, exhausted = 0, behind_key: behind = 0, expires_at: expiresAt = 0} = stats || {};
+  const {in_parent: inParent = 0, in_parent_complete: parentKnown = true} = stats || {};
   return [
     missing > 0 &&
       note('warn', `${count(missing)} of ${counted(topic.partitions, 'partition')} did not report, so the backlog is incomplete.`),
     stats && stats.full && note('warn', `The topic has reached its ${stats.full}, so it refuses new messages.`),
     exhausted > 0 && note('warn', `${counted(exhausted, 'message waits', 'messages wait')} for the dead-letter topic.`),
     behind > 0 && note('plain', `${counted(behind, 'ready message waits', 'ready messages wait')} behind another of the same key.`),
+    inParent > 0 && note('plain', `${counted(inParent, 'more message waits', 'more messages wait')} in the parent ${topic.parent}.`),
+    !parentKnown && note('warn', `Some partitions of the parent ${topic.parent} did not report the messages that wait there.`),
     expiresAt > 0 && note('warn', `Retention deletes the oldest unsettled message at ${time(expiresAt * 1000)}.`),
     topic.dead_letter_topic_deleted && note('warn', `The dead-letter topic ${topic.dead_letter_topic} was deleted. Name another.`),
     (topic.warnings || []).map(warning => note('warn', warning)),

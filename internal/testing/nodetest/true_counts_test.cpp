@@ -1,0 +1,231 @@
+// A partition reports the same figures whether it is open or closed, and before and after a restart
+// or a change of its owner. While it cannot know them, it reports none. No consumer polls
+// meanwhile.
+#include <set>
+#include <tuple>
+
+#include "internal/messages/interface/backlogs.h"
+#include "internal/messages/interface/consumers.h"
+#include "internal/testing/nodetest/queue_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::Each;
+using ::testing::HasSubstr;
+using ::testing::Not;
+
+class TrueCounts : public QueueTest {
+ protected:
+  using States = std::tuple<std::uint64_t, std::uint64_t, std::uint64_t>;  // ready, leased, delayed
+
+  void begin_counting(int nodes, std::int64_t idle_close_ms = 1'800'000) {
+    options.tracks_backlog = true;
+    configure = [idle_close_ms](Config& config) {
+      config.storage.idle_log_eviction_ms = idle_close_ms;
+      config.replication.return_after = 5s;
+    };
+    begin(nodes);
+    wait_until([&] { return c.broker(1).view()->feature_level >= kTrueCountsFeatureLevel; });
+  }
+  messages::TopicBacklog backlog(const Topic& topic) {
+    return c.on(1, c.running(1).node.backlogs().summarize({row_of(topic)})).topics.at(0);
+  }
+  static States states_of(const messages::TopicBacklog& found) {
+    return {found.ready(), found.in_flight, found.delayed};
+  }
+  messages::TopicBacklog once_complete() {
+    messages::TopicBacklog found = backlog(parent);
+    for (int i = 0; i < 100 && found.partitions_unavailable > 0; ++i) {
+      c.sim.run_for(100ms);
+      found = backlog(parent);
+    }
+    EXPECT_EQ(found.partitions_unavailable, 0U);
+    return found;
+  }
+  // From now on, `seen` collects all complete figures that node 1 reports.
+  void watch() {
+    c.running(1).tasks.spawn("watch", poll(c.machine(1).env(), c.running(1).node, seen));
+  }
+  void change(const MessagePtr& message, std::optional<std::chrono::milliseconds> delay) {
+    ASSERT_TRUE(c.on(1, queues().change(row_of(parent), {message->id}, delay, false)));
+  }
+  bool is_open() {
+    return c.running(owner_of(c, parent)).node.partitions().find_open({"orders", PartitionId(0)}) !=
+           nullptr;
+  }
+
+  const std::shared_ptr<std::set<States>> seen = std::make_shared<std::set<States>>();
+
+ private:
+  static Task<void> poll(Env& env, Node& node, std::shared_ptr<std::set<States>> seen) {
+    for (;; co_await sleep_for(env, 20ms)) {
+      std::vector<metastore::TopicRowPtr> topics{node.broker().view()->topics.get("orders")};
+      const messages::BacklogSummary summary =
+          co_await node.backlogs().summarize(std::move(topics));
+      if (summary.topics.at(0).partitions_unavailable == 0)
+        seen->insert(states_of(summary.topics.at(0)));
+    }
+  }
+};
+
+TEST_F(TrueCounts, MessagesInEveryState_KeepTheirFiguresAndHoldersThroughEveryChange) {
+  begin_counting(3);
+  accept(parent, 10);
+  api::ConsumeRequest request{.topic = "orders",
+                              .incarnation = parent.incarnation,
+                              .partition = {},
+                              .max = 5,
+                              .visibility = 1h};
+  request.holder = std::make_shared<const Holder>(Holder{"ana", "worker", "10.0.0.1"});
+  c.sim.run_for(1s);
+  const auto held = c.on(1, c.broker(1).consume(request)).value();
+  ASSERT_TRUE(settle(parent, held.at(1), SettleMode::ack));
+  ASSERT_TRUE(settle(parent, held.at(4), {SettleMode::nack, 1h}));
+  accept(parent, 2, delayed_by(24h));
+  change(accept(parent, 1, delayed_by(24h)), 0ms);
+  change(accept(parent, 1, delayed_by(24h)), std::nullopt);
+  c.sim.run_for(5s);
+  const States expected{6, 3, 3};
+  watch();
+  through_every_change([&] {
+    const messages::TopicBacklog found = once_complete();
+    EXPECT_EQ(states_of(found), expected);
+    EXPECT_GT(found.oldest_age_ms, 5000U);
+    EXPECT_THAT(*seen, Each(expected));
+    const auto list = c.on(1, c.running(1).node.consumers().list(parent.incarnation));
+    EXPECT_EQ(list.partitions_unavailable, 0U);
+    ASSERT_EQ(list.consumers.size(), 1U);
+    EXPECT_EQ(list.consumers[0].load.in_flight, 3U);
+  });
+}
+
+TEST_F(TrueCounts, JobsArriveWhileTheOwnerRestarts_ItCountsThemWhenItHasItsPartitionBack) {
+  begin_counting(3);
+  replicate();
+  produce(1);
+  ASSERT_TRUE(settle(parent, take(parent).at(0), SettleMode::ack));
+  restart(2, true, [&] {
+    accept(parent, 50);
+    c.sim.run_for(5s);
+    watch();
+  });
+  wait_until([&] { return owner_of(c, parent) == 2; });
+  EXPECT_EQ(states_of(once_complete()), States(50, 0, 0));
+  EXPECT_THAT(*seen, Each(States(50, 0, 0)));
+}
+
+TEST_F(TrueCounts, NewOwnerWaitsForASilentReplica_ReportsNoFigures) {
+  begin_counting(3);
+  replicate();
+  produce(4);
+  ASSERT_EQ(take(parent, 2, 1h).size(), 2U);
+  c.sim.run_for(3s);
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  c.machine(2).boot();
+  c.sim.run_for(70s);
+  const std::string metrics = c.running(2).node.metrics().expose();
+  EXPECT_THAT(metrics, Not(HasSubstr("narad_ready_messages{")));
+  EXPECT_THAT(metrics, Not(HasSubstr("narad_inflight_size{")));
+  const auto list = c.on(2, c.running(2).node.consumers().list(parent.incarnation));
+  EXPECT_EQ(list.partitions_unavailable, 1U);
+  for (const int node : {1, 3}) c.machine(node).boot();
+  wait_until([&] { return c.all_ready(); });
+  EXPECT_EQ(states_of(once_complete()), States(2, 2, 0));
+}
+
+TEST_F(TrueCounts, DelayedJustBeforeACrash_DoNotCountAsReady) {
+  begin_counting(1);
+  produce(1);
+  accept(parent, 5, delayed_by(24h));
+  c.sim.run_for(200ms);
+  restart(1, false);
+  EXPECT_EQ(states_of(once_complete()), States(1, 0, 5));
+}
+
+TEST_F(TrueCounts, ReadyAndDelayedMessagesAfterAnOrderlyRestart_AreCountedWithoutOpening) {
+  begin_counting(1);
+  accept(parent, 3);
+  accept(parent, 2, delayed_by(60s));
+  change(accept(parent, 1, delayed_by(24h)), std::nullopt);
+  restart(1, true);
+  EXPECT_EQ(states_of(once_complete()), States(3, 0, 2));
+  c.sim.run_for(70s);
+  EXPECT_EQ(states_of(once_complete()), States(5, 0, 0));
+  EXPECT_FALSE(is_open());
+}
+
+TEST_F(TrueCounts, MessagesOfADelayChildThatAreNotDue_AreShownAsInItsParent) {
+  begin_counting(3);
+  const Topic later = create_child("later", 60'000);
+  produce(4);
+  c.sim.run_for(3s);
+  EXPECT_FALSE(backlog(parent).in_parent);
+  EXPECT_EQ(backlog(later).messages, 0U);
+  EXPECT_EQ(backlog(later).in_parent.value().messages, 4U);
+  EXPECT_TRUE(backlog(later).in_parent.value().complete);
+  restart(2, true, [&] { EXPECT_FALSE(backlog(later).in_parent.value().complete); });
+  c.sim.run_for(70s);
+  EXPECT_EQ(backlog(later).messages, 4U);
+  EXPECT_EQ(backlog(later).in_parent.value().messages, 0U);
+}
+
+// --gtest_random_seed=N selects other seeds.
+class RandomCounts : public TrueCounts, public ::testing::WithParamInterface<int> {
+ protected:
+  void work(sim::Rng& random) {
+    const std::uint64_t step = random.below(7);
+    if (step == 0) accept(parent, static_cast<int>(random.range(1, 4)));
+    if (step == 1) delayed_.push_back(accept(parent, 1, delayed_by(24h)));
+    if (step == 2) std::ranges::move(take(parent, 2, 10h), std::back_inserter(held_));
+    if (step == 3 && !delayed_.empty()) {
+      const std::array<std::optional<std::chrono::milliseconds>, 3> delays{std::nullopt, 0ms, 5h};
+      change(delayed_.back(), delays.at(random.below(3)));
+      delayed_.pop_back();
+    }
+    if (step < 4 || held_.empty()) return;
+    const std::array<Settlement, 3> ends{SettleMode::ack, SettleMode::nack, {SettleMode::nack, 5h}};
+    EXPECT_TRUE(settle(parent, held_.back(), ends.at(step - 4)));
+    held_.pop_back();
+  }
+  void disturb(sim::Rng& random) {
+    const int owner = owner_of(c, parent);
+    const std::uint64_t kind = random.below(4);
+    if (kind == 0) c.sim.run_for(3min);  // it may be closed as idle
+    if (kind == 1) EXPECT_TRUE(move_to(c, parent, owner == 2 ? 3 : 2));
+    if (kind >= 2) restart(owner == 1 ? 2 : owner, kind == 2);
+    wait_until([&] { return row(parent).in_sync.size() == row(parent).replicas.size(); });
+  }
+
+ private:
+  std::vector<MessagePtr> delayed_;
+  std::vector<api::LeasedMessage> held_;
+};
+
+TEST_P(RandomCounts, AfterAnyWorkAndAnyDisturbance_EqualThoseOfTheOpenPartition) {
+  const auto seed = static_cast<std::uint64_t>(GTEST_FLAG_GET(random_seed)) * 100 + GetParam();
+  sim::Rng random(seed);
+  begin_counting(3, 60'000);
+  if (seed % 2 == 0) replicate();
+  produce(1);
+  watch();
+  for (int round = 0; round < 4; ++round) {
+    SCOPED_TRACE(cat("seed ", seed, ", round ", round));
+    for (std::uint64_t steps = random.below(12); steps > 0; --steps) work(random);
+    c.sim.run_for(4s);  // a crash may lose the last second
+    const ConsumerProgress open = progress(parent);
+    const States expected{open.backlog - open.in_flight - open.delayed, open.in_flight,
+                          open.delayed};
+    seen->clear();
+    disturb(random);
+    ASSERT_EQ(states_of(once_complete()), expected);
+    ASSERT_THAT(*seen, Each(expected));
+    ASSERT_EQ(progress(parent), open);
+  }
+}
+
+INSTANTIATE_TEST_SUITE_P(Seeds, RandomCounts, ::testing::Range(0, 6));
+
+}  // namespace
+}  // namespace narad::node
