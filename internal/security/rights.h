@@ -3,7 +3,7 @@
 #include <string_view>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/base/result.h"
 
 namespace narad::security {

@@ -15,8 +15,8 @@ set(NARAD_PCH_base_test <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>)
 set(NARAD_PCH_asio <boost/asio/bind_cancellation_slot.hpp> <boost/asio/bind_executor.hpp> <boost/asio/co_spawn.hpp>
   <boost/asio/post.hpp> <boost/system/system_error.hpp> <pkg/async/task_group.h> <pkg/async/timeout.h>)
 set(NARAD_PCH_asio_test <pkg/sim/solo.h>)
-set(NARAD_PCH_metastore <internal/cluster/metastore/metastore.h> <internal/core/model/message.h> <internal/core/model/queue.h>
-  <internal/core/model/listing.h> <pkg/http/router.h> <pkg/seglog/recovery.h>)
+set(NARAD_PCH_metastore <internal/cluster/metastore/metastore.h> <internal/core/model/messages/message.h> <internal/core/model/queues/queue.h>
+  <internal/core/model/operations/listing.h> <pkg/http/router.h> <pkg/seglog/recovery.h>)
 set(NARAD_PCH_node <internal/node/node.h>)
 set(NARAD_PCH_LAYERS base asio metastore node)
 

@@ -6,7 +6,7 @@
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/frontend/responses/drains.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/quoting.h"

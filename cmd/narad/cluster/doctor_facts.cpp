@@ -3,7 +3,7 @@
 
 #include "cmd/narad/cluster/doctor.h"
 #include "cmd/narad/common/view_parts.h"
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/frontend/responses/drains.h"
 
 namespace narad::cli::doctor {

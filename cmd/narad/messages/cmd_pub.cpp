@@ -8,7 +8,7 @@
 #include "cmd/narad/messages/commands.h"
 #include "cmd/narad/messages/header_flags.h"
 #include "cmd/narad/messages/pub_lines.h"
-#include "internal/core/model/fairness.h"
+#include "internal/core/model/queues/fairness.h"
 #include "pkg/base/text.h"
 #include "pkg/http/ascii.h"
 

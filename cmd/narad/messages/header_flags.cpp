@@ -1,6 +1,6 @@
 #include "cmd/narad/messages/header_flags.h"
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"

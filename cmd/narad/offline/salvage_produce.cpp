@@ -5,7 +5,7 @@
 
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/interrupt.h"
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/offline/fsck/report.h"
 #include "internal/offline/salvage/identity.h"
 #include "pkg/base/quoting.h"

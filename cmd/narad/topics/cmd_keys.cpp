@@ -8,7 +8,7 @@
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/queue_view.h"
-#include "internal/core/model/fairness.h"
+#include "internal/core/model/queues/fairness.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/json/writer.h"

@@ -11,7 +11,7 @@
 #include "cmd/narad/topics/fanout_notes.h"
 #include "cmd/narad/topics/filter_flags.h"
 #include "cmd/narad/topics/queue_view.h"
-#include "internal/core/model/redrive.h"
+#include "internal/core/model/queues/redrive.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"

@@ -12,7 +12,7 @@
 #include "cmd/narad/topics/replication_notes.h"
 #include "cmd/narad/topics/setting_flags.h"
 #include "cmd/narad/topics/tiering_notes.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 #include "pkg/json/text.h"

@@ -6,7 +6,7 @@
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/topics/queue_view.h"
 #include "internal/cluster/metastore/topic_settings.h"
-#include "internal/core/model/fairness.h"
+#include "internal/core/model/queues/fairness.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {

@@ -5,9 +5,9 @@
 #include <tuple>
 #include <utility>
 
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 #include "pkg/base/assert.h"
 
 namespace narad::cluster {

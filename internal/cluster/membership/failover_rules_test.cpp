@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/placement/planner/members_for_test.h"
 

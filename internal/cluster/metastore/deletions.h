@@ -7,7 +7,7 @@
 #include <string>
 
 #include "internal/cluster/metastore/row_map.h"
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 
 namespace narad::metastore {
 

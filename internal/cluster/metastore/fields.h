@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "internal/cluster/metastore/topic_settings.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/core/model/user.h"
 #include "pkg/json/table.h"
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "internal/core/model/names.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/reasons/reasons.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/core/model/names.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/base/ids.h"
 
 namespace narad::metastore {

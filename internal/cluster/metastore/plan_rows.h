@@ -17,7 +17,7 @@
 
 #include "internal/cluster/metastore/plan_commands.h"
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 
 namespace narad::metastore {
 

@@ -3,7 +3,7 @@
 // dead-letter topic.
 #include <string>
 
-#include "internal/core/model/redrive.h"
+#include "internal/core/model/queues/redrive.h"
 
 namespace narad::metastore {
 

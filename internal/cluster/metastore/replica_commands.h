@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 
 namespace narad::metastore {
 

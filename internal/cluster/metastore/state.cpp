@@ -7,7 +7,7 @@
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
 #include "internal/cluster/metastore/rules/retry_rules.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"

@@ -13,10 +13,10 @@
 
 #include "internal/cluster/metastore/deletions.h"
 #include "internal/cluster/metastore/row_map.h"
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/store_writer.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/store_writer.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/core/model/user.h"
 
 namespace narad::metastore {

@@ -3,7 +3,7 @@
 #include <cstdint>
 #include <string>
 
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 
 namespace narad::metastore {
 

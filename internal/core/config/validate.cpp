@@ -6,7 +6,7 @@
 #include "internal/core/config/names.h"
 #include "internal/core/config/store_settings.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/base/ip_address.h"
 #include "pkg/base/words.h"
 

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "internal/core/model/quarantine_reason.h"
-#include "internal/core/model/receipt.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/operations/quarantine_reason.h"
+#include "internal/core/model/queues/receipt.h"
+#include "internal/core/model/topics/topic.h"
 
 namespace narad {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "internal/core/model/move_fields.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/operations/move_fields.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/core/wire/shared_fields.h"
 
 namespace narad::wire {

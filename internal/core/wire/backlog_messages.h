@@ -7,9 +7,9 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/consumer.h"
-#include "internal/core/model/disk_share.h"
-#include "internal/core/model/held_space.h"
+#include "internal/core/model/disks/disk_share.h"
+#include "internal/core/model/disks/held_space.h"
+#include "internal/core/model/queues/consumer.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 

@@ -5,8 +5,8 @@
 #include <span>
 #include <utility>
 
-#include "internal/core/model/data_missing.h"
-#include "internal/core/model/message_block.h"
+#include "internal/core/model/disks/data_missing.h"
+#include "internal/core/model/messages/message_block.h"
 #include "internal/core/wire/binary_body.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/text.h"

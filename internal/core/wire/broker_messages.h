@@ -12,10 +12,10 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/fairness.h"
-#include "internal/core/model/message.h"
-#include "internal/core/model/queue.h"
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/messages/message.h"
+#include "internal/core/model/queues/fairness.h"
+#include "internal/core/model/queues/queue.h"
+#include "internal/core/model/queues/receipt.h"
 
 namespace narad::wire {
 

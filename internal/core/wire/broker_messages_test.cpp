@@ -7,8 +7,8 @@
 #include <functional>
 #include <sstream>
 
-#include "internal/core/model/data_missing.h"
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/data_missing.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "pkg/base/text.h"
 
 namespace narad::wire {

@@ -1,6 +1,6 @@
 #include "internal/core/wire/disk_messages.h"
 
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/core/wire/shared_fields.h"
 
 namespace narad::wire {

@@ -1,7 +1,7 @@
 #include "internal/core/wire/fanout_messages.h"
 
-#include "internal/core/model/move_fields.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/operations/move_fields.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/core/wire/shared_fields.h"
 
 namespace narad::wire {

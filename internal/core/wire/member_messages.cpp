@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <array>
 
-#include "internal/core/model/disk_fault.h"
-#include "internal/core/model/store_writer.h"
+#include "internal/core/model/disks/disk_fault.h"
+#include "internal/core/model/topics/store_writer.h"
 #include "internal/core/wire/shared_fields.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"

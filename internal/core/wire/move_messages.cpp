@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/move_fields.h"
+#include "internal/core/model/operations/move_fields.h"
 #include "internal/core/wire/shared_fields.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/core/wire/member_messages.h"
 #include "pkg/base/result.h"
 

@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "internal/core/model/move_fields.h"
+#include "internal/core/model/operations/move_fields.h"
 #include "internal/core/wire/shared_fields.h"
 
 namespace narad::wire {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/part_report.h"
+#include "internal/core/model/operations/part_report.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 

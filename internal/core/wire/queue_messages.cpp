@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <utility>
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/core/wire/binary_body.h"
 
 namespace narad::wire {

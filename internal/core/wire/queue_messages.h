@@ -4,9 +4,9 @@
 #include <string>
 #include <string_view>
 
-#include "internal/core/model/expiring.h"
-#include "internal/core/model/fairness.h"
-#include "internal/core/model/queue.h"
+#include "internal/core/model/queues/expiring.h"
+#include "internal/core/model/queues/fairness.h"
+#include "internal/core/model/queues/queue.h"
 #include "pkg/base/result.h"
 
 namespace narad::wire {

@@ -1,5 +1,5 @@
 #include "internal/frontend/api/api_for_test.h"
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 
 namespace narad::api {
 

@@ -4,7 +4,7 @@
 #include <map>
 #include <optional>
 
-#include "internal/core/model/message_id.h"
+#include "internal/core/model/messages/message_id.h"
 #include "internal/frontend/api/broker.h"
 #include "internal/frontend/api/http_metrics.h"
 #include "internal/frontend/api/in_flight_limit.h"

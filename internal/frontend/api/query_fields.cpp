@@ -4,7 +4,7 @@
 #include <limits>
 #include <tuple>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "pkg/base/rfc3339.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"

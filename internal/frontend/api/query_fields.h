@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "internal/core/model/queue.h"
+#include "internal/core/model/queues/queue.h"
 #include "internal/frontend/api/broker.h"
 #include "internal/frontend/api/options.h"
 #include "internal/operations/interface/admin.h"

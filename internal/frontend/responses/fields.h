@@ -3,7 +3,7 @@
 #include <string>
 #include <string_view>
 
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "pkg/json/table.h"
 
 namespace narad::responses {

@@ -1,6 +1,6 @@
 #include "internal/frontend/responses/moves.h"
 
-#include "internal/core/model/move_fields.h"
+#include "internal/core/model/operations/move_fields.h"
 
 namespace narad::responses {
 namespace {

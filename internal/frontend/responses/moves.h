@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/move_marker.h"
+#include "internal/core/model/operations/move_marker.h"
 #include "internal/core/wire/move_messages.h"
 #include "internal/frontend/responses/fields.h"
 

@@ -2,7 +2,7 @@
 // The responses of the rebalance and explain routes. Pure.
 #include <optional>
 
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/frontend/responses/moves.h"
 
 namespace narad::responses {

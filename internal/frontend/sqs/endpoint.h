@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/message_id.h"
+#include "internal/core/model/messages/message_id.h"
 #include "pkg/http/server.h"
 
 namespace narad::api {

@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/queues/receipt.h"
 #include "pkg/base/result.h"
 
 namespace narad::sqs {

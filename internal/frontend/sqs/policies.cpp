@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/frontend/sqs/faults.h"
 #include "internal/frontend/sqs/names.h"
 #include "internal/frontend/sqs/parameters.h"

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "internal/core/model/message_id.h"
+#include "internal/core/model/messages/message_id.h"
 #include "pkg/base/text.h"
 
 namespace narad::sqs {

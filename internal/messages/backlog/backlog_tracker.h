@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/selection.h"
-#include "internal/core/model/held_space.h"
+#include "internal/core/model/disks/held_space.h"
 #include "internal/messages/backlog/flow_rates.h"
 #include "internal/messages/backlog/growth_history.h"
 #include "internal/messages/backlog/stored_backlog.h"

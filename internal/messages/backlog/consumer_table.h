@@ -1,12 +1,12 @@
 #pragma once
 // ConsumerTable remembers who has polled which topic on this node, within the limits of
-// core/model/consumer.h. The caller passes in the monotonic time. Pure.
+// core/model/queues/consumer.h. The caller passes in the monotonic time. Pure.
 #include <chrono>
 #include <map>
 #include <optional>
 #include <vector>
 
-#include "internal/core/model/consumer.h"
+#include "internal/core/model/queues/consumer.h"
 #include "pkg/base/ids.h"
 
 namespace narad::backlog {

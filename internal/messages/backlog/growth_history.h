@@ -5,8 +5,8 @@
 #include <chrono>
 #include <cstdint>
 
-#include "internal/core/model/disk_share.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/disks/disk_share.h"
+#include "internal/core/model/topics/topic.h"
 
 namespace narad::backlog {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "internal/core/model/clock_setback.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/env/fs.h"
 #include "pkg/seglog/view.h"
 

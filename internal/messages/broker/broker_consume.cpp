@@ -4,8 +4,8 @@
 #include <set>
 #include <utility>
 
+#include "internal/core/model/disks/store_errors.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/store_errors.h"
 #include "internal/messages/broker/broker.h"
 #include "pkg/base/text.h"
 

@@ -5,7 +5,7 @@
 #include <set>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/partitions/carry_state.h"
 
 namespace narad::broker {

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/queues/receipt.h"
 #include "internal/storage/partitions/partitions.h"
 #include "pkg/async/turns.h"
 

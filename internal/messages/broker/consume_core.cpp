@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 
 namespace narad::broker {
 namespace {

@@ -9,7 +9,7 @@
 #include <optional>
 #include <span>
 
-#include "internal/core/model/fairness.h"
+#include "internal/core/model/queues/fairness.h"
 
 namespace narad::broker {
 

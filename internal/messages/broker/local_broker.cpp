@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/deduplication/deduplicator.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"

@@ -1,7 +1,7 @@
 // The part of LocalBroker that prepares a partition for freeing: it settles what the children have,
 // stores the consumer position, and carries delayed messages out of old segments. See
 // docs/internals/freeing.md.
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/messages/broker/carried_copies.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/partitions/carry_state.h"

@@ -1,5 +1,5 @@
 // The part of LocalBroker that lists, finds, changes and purges the messages of a partition.
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/messages/broker/carried_copies.h"
 #include "internal/messages/broker/failed_carry.h"
 #include "internal/messages/broker/local_broker.h"

@@ -3,9 +3,9 @@
 #include <map>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/key_scan.h"
+#include "internal/core/model/messages/attributes.h"
+#include "internal/core/model/queues/key_scan.h"
 #include "internal/messages/broker/carried_copies.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"

@@ -14,7 +14,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/messages/broker/fair_turns.h"
 
 namespace narad::broker {

@@ -5,7 +5,7 @@
 #include <functional>
 #include <string_view>
 
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "internal/messages/interface/broker.h"
 
 namespace narad::broker {

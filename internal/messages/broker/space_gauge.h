@@ -5,7 +5,7 @@
 #include <chrono>
 #include <cstdint>
 
-#include "internal/core/model/disk_space.h"
+#include "internal/core/model/disks/disk_space.h"
 
 namespace narad::broker {
 

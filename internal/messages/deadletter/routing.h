@@ -5,8 +5,8 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/attributes.h"
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/attributes.h"
+#include "internal/core/model/messages/message.h"
 #include "pkg/base/result.h"
 
 namespace narad::deadletter {

@@ -42,7 +42,7 @@
 #include <unordered_map>
 #include <vector>
 
-#include "internal/core/model/backlog.h"
+#include "internal/core/model/messages/backlog.h"
 #include "internal/messages/dispatch/rounds.h"
 #include "internal/messages/dispatch/routing.h"
 

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "internal/core/model/backlog.h"
+#include "internal/core/model/messages/backlog.h"
 #include "pkg/async/event.h"
 #include "pkg/base/result.h"
 

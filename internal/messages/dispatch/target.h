@@ -4,7 +4,7 @@
 // dispatcher's loop and must outlive the dispatcher.
 #include <string>
 
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "internal/messages/dispatch/routing.h"
 #include "pkg/async/event.h"
 #include "pkg/base/result.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "internal/messages/fanout/links.h"
 
 namespace narad::fanout {

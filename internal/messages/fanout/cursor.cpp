@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "internal/messages/fanout/files.h"
 #include "internal/messages/interface/backlogs.h"
 #include "internal/storage/fanout_cursors/link_files.h"

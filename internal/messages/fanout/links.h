@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/ownership.h"
+#include "internal/core/model/topics/ownership.h"
 
 namespace narad::fanout {
 

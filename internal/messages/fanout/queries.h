@@ -10,7 +10,7 @@
 #include "internal/cluster/peer/ask_all.h"
 #include "internal/cluster/peer/peers.h"
 #include "internal/cluster/peer/server.h"
-#include "internal/core/model/child_lag.h"
+#include "internal/core/model/queues/child_lag.h"
 #include "internal/messages/fanout/engine.h"
 
 namespace narad::fanout {

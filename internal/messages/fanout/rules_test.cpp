@@ -2,7 +2,7 @@
 // whole nodes and are in internal/node.
 #include <gtest/gtest.h>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/core/wire/fanout_messages.h"
 #include "internal/messages/fanout/batch.h"
 #include "internal/messages/fanout/budget.h"

@@ -13,7 +13,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 
 namespace narad::http {
 class Headers;

@@ -4,10 +4,10 @@
 #include <string>
 #include <string_view>
 
-#include "internal/core/model/attributes.h"
-#include "internal/core/model/message.h"
-#include "internal/core/model/receipt.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/messages/attributes.h"
+#include "internal/core/model/messages/message.h"
+#include "internal/core/model/queues/receipt.h"
+#include "internal/core/model/topics/topic.h"
 
 namespace narad::formats {
 

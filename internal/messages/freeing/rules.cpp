@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "internal/core/model/disk_space.h"
+#include "internal/core/model/disks/disk_space.h"
 
 namespace narad::freeing {
 namespace {

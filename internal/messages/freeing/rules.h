@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/held_space.h"
-#include "internal/core/model/window_marks.h"
+#include "internal/core/model/disks/held_space.h"
+#include "internal/core/model/queues/window_marks.h"
 #include "internal/messages/freeing/sizes.h"
 #include "internal/storage/delivery/lease_types.h"
 #include "pkg/seglog/view.h"

@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "internal/core/model/disk_space.h"
+#include "internal/core/model/disks/disk_space.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/delivery/stored_state.h"
 #include "internal/storage/fanout_cursors/link_files.h"

@@ -1,6 +1,6 @@
 #pragma once
 // What the ingress WAL reports to its mirrors. A plain value.
-#include "internal/core/model/backlog.h"
+#include "internal/core/model/messages/backlog.h"
 
 namespace narad::ingress {
 

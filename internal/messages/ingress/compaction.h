@@ -10,7 +10,7 @@
 #include <deque>
 #include <vector>
 
-#include "internal/core/model/backlog.h"
+#include "internal/core/model/messages/backlog.h"
 #include "internal/messages/ingress/wal_format.h"
 
 namespace narad::ingress {

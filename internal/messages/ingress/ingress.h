@@ -21,8 +21,8 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/backlog.h"
-#include "internal/core/model/disk_space.h"
+#include "internal/core/model/disks/disk_space.h"
+#include "internal/core/model/messages/backlog.h"
 #include "internal/messages/ingress/claim.h"
 #include "internal/messages/ingress/mirroring.h"
 #include "pkg/async/event.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <span>
 
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"

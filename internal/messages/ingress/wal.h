@@ -21,8 +21,8 @@
 #include <utility>
 #include <vector>
 
-#include "internal/core/model/backlog.h"
-#include "internal/core/model/disk_space.h"
+#include "internal/core/model/disks/disk_space.h"
+#include "internal/core/model/messages/backlog.h"
 #include "internal/messages/ingress/wal_format.h"
 #include "pkg/env/fs.h"
 

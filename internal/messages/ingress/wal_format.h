@@ -32,7 +32,7 @@
 #include <string>
 #include <string_view>
 
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/result.h"
 

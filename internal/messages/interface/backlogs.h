@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/disk_share.h"
-#include "internal/core/model/held_space.h"
+#include "internal/core/model/disks/disk_share.h"
+#include "internal/core/model/disks/held_space.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
 

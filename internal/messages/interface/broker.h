@@ -11,9 +11,9 @@
 #include "internal/cluster/metastore/children.h"
 #include "internal/cluster/metastore/state.h"
 #include "internal/cluster/metastore/topics.h"
-#include "internal/core/model/message.h"
-#include "internal/core/model/queue.h"
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/messages/message.h"
+#include "internal/core/model/queues/queue.h"
+#include "internal/core/model/queues/receipt.h"
 #include "pkg/async/task.h"
 
 namespace narad::broker {

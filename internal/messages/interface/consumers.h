@@ -7,8 +7,8 @@
 #include <vector>
 
 #include <memory>
-#include "internal/core/model/consumer.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/queues/consumer.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/async/task.h"
 
 namespace narad::messages {

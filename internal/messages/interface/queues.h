@@ -7,8 +7,8 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/expiring.h"
-#include "internal/core/model/queue.h"
+#include "internal/core/model/queues/expiring.h"
+#include "internal/core/model/queues/queue.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
 

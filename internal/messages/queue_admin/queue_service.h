@@ -6,7 +6,7 @@
 
 #include "internal/cluster/metastore/children.h"
 #include "internal/cluster/metastore/metastore.h"
-#include "internal/core/model/child_lag.h"
+#include "internal/core/model/queues/child_lag.h"
 #include "internal/messages/interface/queues.h"
 #include "internal/messages/queue_admin/delay_limit.h"
 #include "internal/messages/queue_admin/owners.h"

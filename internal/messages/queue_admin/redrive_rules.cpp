@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/core/model/names.h"
 #include "internal/security/rights.h"
 #include "pkg/base/text.h"

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "pkg/base/result.h"
 
 namespace narad::queue_admin {

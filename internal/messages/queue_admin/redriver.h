@@ -8,7 +8,7 @@
 #include <string>
 
 #include "internal/cluster/metastore/metastore.h"
-#include "internal/core/model/queue.h"
+#include "internal/core/model/queues/queue.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::broker {

@@ -1,7 +1,7 @@
 // Finds the stranded records of stale and quarantined copies, and says what to do about each copy.
 #include <algorithm>
 
-#include "internal/core/model/quarantine_reason.h"
+#include "internal/core/model/operations/quarantine_reason.h"
 #include "internal/offline/fsck/survey.h"
 #include "internal/offline/salvage/compare_copies.h"
 #include "internal/offline/salvage/copy_reader.h"

@@ -7,7 +7,7 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/messages/ingress/ingress.h"
 #include "internal/offline/fsck/survey.h"
 #include "pkg/base/quoting.h"

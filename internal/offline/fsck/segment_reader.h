@@ -5,7 +5,7 @@
 // told to.
 #include <functional>
 
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 #include "internal/offline/fsck/parts.h"
 #include "pkg/seglog/scan.h"
 

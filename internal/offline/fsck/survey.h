@@ -5,7 +5,7 @@
 #include <map>
 #include <tuple>
 
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/offline/fsck/parts.h"
 #include "internal/offline/fsck/remote_plan.h"
 #include "internal/storage/datadir/data_dir.h"

@@ -6,7 +6,7 @@
 
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/metastore/rules/disk_owner.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/offline/repair/plan_parts.h"
 #include "internal/storage/datadir/identity_file.h"
 #include "internal/storage/datadir/names.h"

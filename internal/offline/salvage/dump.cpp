@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/messages/formats/header_formats.h"
 #include "internal/messages/formats/message_json.h"
 #include "internal/offline/salvage/copy_reader.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "internal/core/model/attributes.h"
-#include "internal/core/model/ordering.h"
+#include "internal/core/model/messages/attributes.h"
+#include "internal/core/model/topics/ordering.h"
 #include "internal/messages/formats/salvaged.h"
 #include "internal/offline/salvage/selection.h"
 #include "pkg/base/bytes.h"

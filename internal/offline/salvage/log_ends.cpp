@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/names.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "internal/messages/formats/header_formats.h"
 #include "internal/messages/formats/message_json.h"
 #include "internal/offline/salvage/identity.h"

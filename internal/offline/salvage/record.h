@@ -8,7 +8,7 @@
 #include <string_view>
 #include <variant>
 
-#include "internal/core/model/message_id.h"
+#include "internal/core/model/messages/message_id.h"
 #include "pkg/base/ids.h"
 
 namespace narad::salvage {
@@ -59,7 +59,7 @@ struct Record {
   OriginId origin{0};       // mirror only: the WAL that the sequence belongs to
 
   MessageId id = {};            // empty if it was stored without one
-  std::string attributes = {};  // encoded (internal/core/model/attributes.h)
+  std::string attributes = {};  // encoded (internal/core/model/messages/attributes.h)
   // It replaces the delay in the attributes. Only a record in a partition's log can have one.
   std::optional<NewDueTime> rescheduled = {};
   std::string deduplication_id = {};  // to send it with (identity.h); the readers leave it empty

@@ -5,10 +5,10 @@
 #include <set>
 
 #include "internal/cluster/raftnode/log_store.h"
-#include "internal/core/model/attributes.h"
-#include "internal/core/model/message.h"
-#include "internal/core/model/ordering.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/messages/attributes.h"
+#include "internal/core/model/messages/message.h"
+#include "internal/core/model/topics/ordering.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/frontend/api/messages/batch.h"
 #include "internal/offline/salvage/identity.h"
 #include "internal/offline/salvage/ndjson.h"

@@ -6,8 +6,8 @@
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/cluster/peer/server.h"
-#include "internal/core/model/holders.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/holders.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/moves/host/remote_source.h"
 #include "internal/storage/datadir/disk_contents.h"
 #include "internal/storage/partitions/own_disks.h"

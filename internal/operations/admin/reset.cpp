@@ -5,8 +5,8 @@
 
 #include "internal/cluster/metastore/move_requests.h"
 #include "internal/cluster/metastore/rules/reset_rules.h"
-#include "internal/core/model/data_missing.h"
-#include "internal/core/model/holders.h"
+#include "internal/core/model/disks/data_missing.h"
+#include "internal/core/model/topics/holders.h"
 #include "internal/placement/moves/destination/staging_directories.h"
 #include "internal/placement/moves/host/remote_source.h"
 #include "internal/storage/datadir/quarantine.h"

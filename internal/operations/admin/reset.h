@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/cluster/peer/ask_all.h"
-#include "internal/core/model/reset.h"
+#include "internal/core/model/operations/reset.h"
 #include "internal/core/wire/operation_messages.h"
 #include "internal/storage/partitions/partitions.h"
 

@@ -6,7 +6,7 @@
 #include <set>
 #include <tuple>
 
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/operations/findings/node_findings.h"
 #include "internal/operations/findings/space_findings.h"
 #include "pkg/base/text.h"

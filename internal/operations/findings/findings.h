@@ -7,8 +7,8 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/disk_share.h"
-#include "internal/core/model/held_space.h"
+#include "internal/core/model/disks/disk_share.h"
+#include "internal/core/model/disks/held_space.h"
 #include "internal/placement/plans/messages.h"
 
 namespace narad::findings {

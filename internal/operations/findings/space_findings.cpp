@@ -4,8 +4,8 @@
 #include <map>
 #include <utility>
 
-#include "internal/core/model/disk_fault.h"
-#include "internal/core/model/disk_space.h"
+#include "internal/core/model/disks/disk_fault.h"
+#include "internal/core/model/disks/disk_space.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "internal/cluster/metastore/move_requests.h"
-#include "internal/core/model/operations.h"
-#include "internal/core/model/reset.h"
+#include "internal/core/model/operations/operations.h"
+#include "internal/core/model/operations/reset.h"
 #include "internal/core/wire/move_messages.h"
 #include "internal/core/wire/operation_messages.h"
 #include "internal/core/wire/promote_messages.h"

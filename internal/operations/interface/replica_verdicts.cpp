@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 

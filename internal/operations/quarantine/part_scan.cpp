@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/offline/salvage/copy_reader.h"
 #include "internal/offline/salvage/identity.h"
 #include "internal/operations/quarantine/copy_files.h"

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/listing.h"
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/listing.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/core/wire/quarantine_messages.h"
 #include "pkg/seglog/frame.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"

@@ -5,7 +5,7 @@
 #include "internal/cluster/membership/controller.h"
 #include "internal/cluster/metastore/rules/move_blocks.h"
 #include "internal/cluster/metastore/rules/plan_rules.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/planner/related_topics.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"

@@ -19,7 +19,7 @@
 #include "internal/cluster/membership/consensus.h"
 #include "internal/cluster/membership/leadership.h"
 #include "internal/cluster/membership/partition_placer.h"
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/placement/planner/capacity.h"
 #include "internal/placement/planner/decommission.h"
 #include "internal/placement/planner/replica_planner.h"

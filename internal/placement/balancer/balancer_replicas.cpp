@@ -2,7 +2,7 @@
 #include <limits>
 #include <utility>
 
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/balancer/balancer.h"
 #include "pkg/base/text.h"
 

@@ -5,7 +5,7 @@
 
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/peer/server.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/planner/explain.h"
 #include "internal/placement/planner/related_topics.h"
 #include "internal/placement/planner/safe_stop.h"

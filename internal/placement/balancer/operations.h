@@ -14,7 +14,7 @@
 #include "internal/cluster/membership/consensus.h"
 #include "internal/cluster/membership/leadership.h"
 #include "internal/cluster/peer/peers.h"
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/core/wire/operation_messages.h"
 #include "internal/placement/balancer/balancer.h"
 #include "internal/placement/planner/outlook.h"

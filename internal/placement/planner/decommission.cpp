@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 #include "internal/placement/planner/targets.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/quoting.h"

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/core/wire/member_messages.h"
 #include "internal/placement/planner/planner.h"
 #include "pkg/raft/configuration.h"

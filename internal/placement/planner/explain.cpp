@@ -10,7 +10,7 @@
 #include "internal/cluster/metastore/rules/plan_rules.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/planner/related_topics.h"
 #include "internal/placement/planner/targets.h"
 #include "pkg/base/assert.h"

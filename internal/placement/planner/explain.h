@@ -1,7 +1,7 @@
 #pragma once
 // The answer of `narad cluster explain`: the planner's decision for one partition, in words. Pure.
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/placement/planner/planner.h"
 
 namespace narad::placement {

@@ -2,7 +2,7 @@
 // Reads from a plan of moves what would keep a drain or a rebalance from finishing. Pure.
 #include <string>
 
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/placement/planner/planner.h"
 #include "internal/placement/planner/replica_planner.h"
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 
 namespace narad::placement {
 

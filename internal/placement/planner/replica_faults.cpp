@@ -4,7 +4,7 @@
 
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/replica_move_rules.h"
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "pkg/base/text.h"
 
 namespace narad::placement {

@@ -10,7 +10,7 @@
 #include "internal/cluster/metastore/rules/plan_rules.h"
 #include "internal/cluster/metastore/rules/replica_move_rules.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 #include "internal/placement/planner/replica_faults.h"
 #include "internal/placement/planner/targets.h"
 #include "internal/placement/spread/replica_sets.h"

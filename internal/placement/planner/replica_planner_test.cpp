@@ -3,9 +3,9 @@
 #include <gmock/gmock.h>
 
 #include "internal/cluster/metastore/rules/move_rules.h"
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/planner/members_for_test.h"
 #include "internal/placement/planner/targets.h"
 #include "pkg/base/words.h"

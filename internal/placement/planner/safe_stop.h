@@ -8,7 +8,7 @@
 #include <string>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/core/wire/operation_messages.h"
 #include "pkg/raft/configuration.h"
 

@@ -5,7 +5,7 @@
 #include "internal/cluster/metastore/rules/clear_reason.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/plan_rules.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 
 namespace narad::placement {
 namespace {

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "internal/core/model/names.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/result.h"
 
 namespace narad::plans {

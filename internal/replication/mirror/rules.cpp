@@ -1,5 +1,5 @@
 #include "internal/replication/mirror/rules.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 
 #include <algorithm>
 #include <tuple>

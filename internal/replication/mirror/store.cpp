@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/disk_space.h"
+#include "internal/core/model/disks/disk_space.h"
 #include "internal/replication/mirror/format.h"
 #include "pkg/base/text.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 

@@ -1,6 +1,6 @@
 #include "internal/replication/replicas/disk_copy.h"
 
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/divergence.h"
 #include "internal/replication/replicas/replica_files.h"

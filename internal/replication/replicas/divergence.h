@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/offset_range.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/operations/offset_range.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/replication/replicas/messages.h"
 
 namespace narad::replication {

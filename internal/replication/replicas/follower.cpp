@@ -4,8 +4,8 @@
 #include <cerrno>
 #include <utility>
 
-#include "internal/core/model/data_missing.h"
-#include "internal/core/model/disk_space.h"
+#include "internal/core/model/disks/data_missing.h"
+#include "internal/core/model/disks/disk_space.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/replication/replicas/follower_expiry.h"
 #include "internal/replication/replicas/replica_files.h"

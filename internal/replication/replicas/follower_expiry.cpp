@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/delivery/stored_state.h"
 
 namespace narad::replication {

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/rules/replica_move_rules.h"
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 
 namespace narad::replication {
 namespace {

@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 
 namespace narad::replication {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/replication/replicas/hand_over_rules.h"
 #include "internal/replication/replicas/owner.h"
 #include "internal/replication/replicas/replica_files.h"

@@ -4,7 +4,7 @@
 #include <array>
 #include <utility>
 
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/replicas/owner.h"

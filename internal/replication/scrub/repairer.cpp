@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
 #include "internal/core/wire/status.h"

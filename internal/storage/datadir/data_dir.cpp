@@ -4,7 +4,7 @@
 #include <iterator>
 #include <span>
 
-#include "internal/core/model/quarantine_reason.h"
+#include "internal/core/model/operations/quarantine_reason.h"
 #include "internal/storage/datadir/identity_file.h"
 #include "internal/storage/datadir/misplaced.h"
 #include "internal/storage/datadir/names.h"

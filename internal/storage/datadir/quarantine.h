@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/storage/datadir/data_dir.h"
 #include "pkg/async/task.h"
 

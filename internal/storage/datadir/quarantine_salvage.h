@@ -8,8 +8,8 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/operations.h"
-#include "internal/core/model/part_report.h"
+#include "internal/core/model/operations/operations.h"
+#include "internal/core/model/operations/part_report.h"
 #include "pkg/env/fs.h"
 
 namespace narad::datadir {

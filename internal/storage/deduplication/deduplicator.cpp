@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "pkg/async/timeout.h"
 #include "pkg/reasons/reasons.h"
 

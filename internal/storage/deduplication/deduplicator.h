@@ -9,7 +9,7 @@
 #include <set>
 
 #include "internal/core/model/memory_budget.h"
-#include "internal/core/model/ordering.h"
+#include "internal/core/model/topics/ordering.h"
 #include "internal/storage/deduplication/id_window.h"
 #include "internal/storage/partition_log/partition.h"
 #include "pkg/async/shield.h"

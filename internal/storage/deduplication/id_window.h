@@ -7,7 +7,7 @@
 #include <optional>
 #include <string_view>
 
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "pkg/base/text.h"
 
 namespace narad::deduplication {

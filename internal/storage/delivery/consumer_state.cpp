@@ -3,8 +3,8 @@
 #include <optional>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/messages/attributes.h"
+#include "internal/core/model/queues/receipt.h"
 #include "internal/storage/delivery/state_frames.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"

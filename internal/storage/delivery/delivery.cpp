@@ -4,8 +4,8 @@
 #include <optional>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
 #include "internal/core/model/clock_setback.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/delivery/delivery_state.h"
 #include "internal/storage/delivery/fair/fair_selector.h"
 #include "internal/storage/delivery/journal/aged_leases.h"

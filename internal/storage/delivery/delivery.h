@@ -23,9 +23,9 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/fairness.h"
 #include "internal/core/model/memory_budget.h"
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/queues/fairness.h"
+#include "internal/core/model/queues/receipt.h"
 #include "internal/storage/delivery/consumer_files.h"
 #include "internal/storage/delivery/id_index.h"
 #include "internal/storage/delivery/lease_types.h"

@@ -1,5 +1,5 @@
 // The part of Delivery that finds records by their ids, and deletes or reschedules them.
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/delivery/delivery_state.h"
 
 namespace narad::delivery {

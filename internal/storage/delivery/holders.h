@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "internal/core/model/consumer.h"
+#include "internal/core/model/queues/consumer.h"
 
 namespace narad::delivery {
 

@@ -7,7 +7,7 @@
 #include <map>
 #include <vector>
 
-#include "internal/core/model/message_id.h"
+#include "internal/core/model/messages/message_id.h"
 #include "internal/storage/delivery/lease_types.h"
 
 namespace narad::delivery {

@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/backoff.h"
-#include "internal/core/model/queue.h"
+#include "internal/core/model/queues/backoff.h"
+#include "internal/core/model/queues/queue.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/text.h"
 

@@ -1,8 +1,8 @@
 // The parts of LeaseTable that describe its state, restore it from a description, and check it.
 #include <algorithm>
 
-#include "internal/core/model/attributes.h"
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/messages/attributes.h"
+#include "internal/core/model/queues/receipt.h"
 #include "internal/storage/delivery/leases.h"
 #include "pkg/base/assert.h"
 

@@ -8,7 +8,7 @@
 #include <optional>
 #include <vector>
 
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 
 namespace narad::delivery {
 

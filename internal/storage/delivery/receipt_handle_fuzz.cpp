@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/queues/receipt.h"
 
 using namespace narad;
 

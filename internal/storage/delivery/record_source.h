@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "internal/core/model/clock_setback.h"
-#include "internal/core/model/key_scan.h"
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
+#include "internal/core/model/queues/key_scan.h"
 #include "internal/storage/delivery/lease_types.h"
 #include "pkg/async/task.h"
 #include "pkg/async/timeout.h"

@@ -1,5 +1,5 @@
 // Delivery counts, delays and exhausted records, with their file.
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/delivery/fixture_testing.h"
 
 namespace narad::delivery {

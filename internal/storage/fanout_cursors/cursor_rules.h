@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 
 namespace narad::fanout {

@@ -4,7 +4,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "internal/core/model/disk_space.h"
+#include "internal/core/model/disks/disk_space.h"
 #include "internal/storage/partition_log/errors.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"

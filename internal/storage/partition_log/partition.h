@@ -24,9 +24,9 @@
 
 #include <algorithm>
 #include <map>
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "internal/core/model/names.h"
-#include "internal/core/model/window_marks.h"
+#include "internal/core/model/queues/window_marks.h"
 #include "internal/storage/partition_log/cache_budget.h"
 #include "internal/storage/partition_log/clock_guard.h"
 #include "internal/storage/partition_log/commit_ages.h"

@@ -3,7 +3,7 @@
 #include <cerrno>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/partition_log/errors.h"
 #include "internal/storage/partition_log/partition.h"
 #include "pkg/base/text.h"

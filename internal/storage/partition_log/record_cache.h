@@ -11,8 +11,8 @@
 #include <optional>
 #include <vector>
 
-#include "internal/core/model/key_scan.h"
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
+#include "internal/core/model/queues/key_scan.h"
 #include "internal/storage/partition_log/cache_budget.h"
 #include "pkg/seglog/read.h"
 

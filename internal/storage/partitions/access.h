@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "internal/core/model/names.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 

@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "internal/core/model/message_id.h"
+#include "internal/core/model/messages/message_id.h"
 #include "pkg/async/event.h"
 #include "pkg/base/ids.h"
 

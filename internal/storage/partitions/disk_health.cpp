@@ -5,7 +5,7 @@
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/cluster/metastore/rules/fault_rules.h"
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "pkg/base/text.h"
 
 namespace narad::storage {

@@ -1,8 +1,8 @@
 #pragma once
-// DiskHealth knows the fault of each disk of this node (internal/core/model/disk_fault.h). The node
-// reports the faults to the leader, so that its faulty disks are given no partitions. A fault ends
-// with the first check that no longer finds it. Owned by Partitions; runs on the node's event loop.
-// Nothing here survives a restart.
+// DiskHealth knows the fault of each disk of this node (internal/core/model/disks/disk_fault.h).
+// The node reports the faults to the leader, so that its faulty disks are given no partitions. A
+// fault ends with the first check that no longer finds it. Owned by Partitions; runs on the node's
+// event loop. Nothing here survives a restart.
 #include <cstdint>
 #include <map>
 #include <optional>

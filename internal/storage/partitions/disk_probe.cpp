@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "pkg/base/text.h"
 
 namespace narad::storage {

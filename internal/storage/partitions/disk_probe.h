@@ -1,6 +1,6 @@
 #pragma once
-// Examines one disk of a running node for a fault (internal/core/model/disk_fault.h). Blocking:
-// call it from a job.
+// Examines one disk of a running node for a fault (internal/core/model/disks/disk_fault.h).
+// Blocking: call it from a job.
 #include <cstdint>
 #include <string>
 #include <string_view>

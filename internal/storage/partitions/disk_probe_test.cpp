@@ -4,7 +4,7 @@
 
 #include <cerrno>
 
-#include "internal/core/model/disk_fault.h"
+#include "internal/core/model/disks/disk_fault.h"
 #include "pkg/sim/sim_fs.h"
 
 namespace narad::storage {

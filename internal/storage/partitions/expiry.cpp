@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/expiry.h"
+#include "internal/core/model/disks/expiry.h"
 #include "internal/storage/partitions/inherited_records.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"

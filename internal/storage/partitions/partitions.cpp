@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/deduplication/deduplicator.h"

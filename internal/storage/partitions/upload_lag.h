@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cstdint>
 
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/seglog/view.h"
 
 namespace narad::storage {

@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "internal/core/model/move_marker.h"
+#include "internal/core/model/operations/move_marker.h"
 #include "internal/storage/datadir/quarantine_note.h"
 #include "internal/storage/datadir/quarantine_salvage.h"
 #include "internal/storage/delivery/consumer_state.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <tuple>
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/storage/tiering/format/list_file.h"
 

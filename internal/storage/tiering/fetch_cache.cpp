@@ -1,6 +1,6 @@
 #include "internal/storage/tiering/fetch_cache.h"
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "pkg/base/checksum.h"
 
 namespace narad::tiering {

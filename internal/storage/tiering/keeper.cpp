@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "internal/storage/tiering/manifest.h"
 #include "internal/storage/tiering/stored_topic.h"
 #include "internal/storage/tiering/upload.h"

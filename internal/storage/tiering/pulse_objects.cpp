@@ -1,6 +1,6 @@
 #include "internal/storage/tiering/pulse_objects.h"
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "pkg/base/text.h"
 
 namespace narad::tiering {

@@ -1,6 +1,6 @@
 #include "internal/storage/tiering/reader.h"
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::tiering {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "internal/storage/tiering/context.h"
 #include "internal/storage/tiering/format/settled.h"
 #include "pkg/async/timeout.h"

@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "internal/core/model/names.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/storage/partition_log/remote_records.h"
 #include "internal/storage/tiering/options.h"
 #include "pkg/seglog/view.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "pkg/metrics/registry.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/segment_age.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/store_errors.h"
+#include "internal/core/model/disks/store_errors.h"
 #include "internal/storage/tiering/context.h"
 #include "internal/storage/tiering/pulse_objects.h"
 

@@ -1,6 +1,6 @@
 #include "internal/storage/transfer/histories.h"
 
-#include "internal/core/model/quarantine_reason.h"
+#include "internal/core/model/operations/quarantine_reason.h"
 #include "internal/storage/transfer/staging_history.h"
 #include "pkg/async/task_group.h"
 #include "pkg/base/text.h"

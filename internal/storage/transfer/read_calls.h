@@ -12,7 +12,7 @@
 //  - invalid_argument.
 #include <string>
 
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 #include "pkg/async/task.h"
 #include "pkg/base/result.h"
 

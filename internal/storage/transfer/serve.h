@@ -4,7 +4,7 @@
 // on the node's loop.
 #include <string>
 
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 #include "internal/storage/partition_log/partition.h"
 
 namespace narad::transfer {

@@ -19,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 #include "internal/storage/transfer/read_check.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/env/fs.h"

@@ -1,5 +1,5 @@
 // The format of `staging.json` (staging_rules.h).
-#include "internal/core/model/move_fields.h"
+#include "internal/core/model/operations/move_fields.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/checksum.h"
 

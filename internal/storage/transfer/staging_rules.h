@@ -6,7 +6,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 
 namespace narad::transfer {
 

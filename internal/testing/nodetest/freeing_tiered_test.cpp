@@ -1,7 +1,7 @@
 // Settled messages give their space back in a tiered topic.
 #include <gmock/gmock.h>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/testing/nodetest/tiered_nodes_for_test.h"
 
 namespace narad::node {

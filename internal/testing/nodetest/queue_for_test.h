@@ -3,7 +3,7 @@
 // and all requests go to node 1.
 #include <gmock/gmock.h>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/testing/nodetest/fanout_for_test.h"
 
 namespace narad::node {

@@ -1,5 +1,5 @@
 // Moves of replicas and changes of the replication factor, on four whole nodes.
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 
 #include <gmock/gmock.h>
 

@@ -1,7 +1,7 @@
 // Data that is unavailable or gone must not look like an empty topic or a healthy node.
 #include <gmock/gmock.h>
 
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 
 namespace narad::node {

@@ -6,7 +6,7 @@
 #include <tuple>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/node/node.h"
 #include "internal/testing/simtest/clock_oracle.h"
 #include "internal/testing/simtest/light_world.h"

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/testing/simtest/oracle.h"
 #include "pkg/sim/reach.h"
 

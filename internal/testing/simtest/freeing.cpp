@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/node/node.h"
 #include "internal/storage/tiering/format/chain.h"
 #include "internal/testing/simtest/freeing_oracle.h"

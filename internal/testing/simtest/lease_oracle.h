@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/queues/receipt.h"
 #include "pkg/base/text.h"
 
 namespace narad::simtest {

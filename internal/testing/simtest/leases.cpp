@@ -6,7 +6,7 @@
 #include <set>
 
 #include "internal/cluster/metastore/move_requests.h"
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/testing/simtest/lease_oracle.h"
 #include "internal/testing/simtest/light_world.h"

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/message.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/messages/message.h"
+#include "internal/core/model/topics/topic.h"
 #include "pkg/base/text.h"
 
 namespace narad::simtest {

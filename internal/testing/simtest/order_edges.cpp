@@ -4,7 +4,7 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/move_requests.h"
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/testing/simtest/light_world.h"
 
 namespace narad::simtest {

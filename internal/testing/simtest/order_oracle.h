@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/message.h"
+#include "internal/core/model/messages/message.h"
 #include "pkg/base/text.h"
 
 namespace narad::simtest {

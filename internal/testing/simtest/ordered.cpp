@@ -3,7 +3,7 @@
 // extend and vanish.
 #include <algorithm>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/testing/simtest/order_oracle.h"
 #include "internal/testing/simtest/parts.h"
 

@@ -11,7 +11,7 @@
 #include <string>
 
 #include <utility>
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/testing/simtest/oracle.h"
 
 namespace narad::simtest {

@@ -1,6 +1,6 @@
 // The operator who moves replicas under the faults of the scenario "replication". The plan operator
 // (reassignments.cpp) works beside this one.
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/cluster/metastore/move_requests.h"
 #include "internal/testing/simtest/disks.h"
 #include "internal/testing/simtest/parts.h"

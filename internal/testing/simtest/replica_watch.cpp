@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 #include "internal/storage/datadir/data_dir.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/simtest/disks.h"

@@ -2,7 +2,7 @@
 // after the faults.
 #include <algorithm>
 
-#include "internal/core/model/quarantine_reason.h"
+#include "internal/core/model/operations/quarantine_reason.h"
 #include "internal/storage/datadir/quarantine_note.h"
 #include "internal/testing/simtest/parts.h"
 #include "internal/testing/simtest/replica_watch.h"

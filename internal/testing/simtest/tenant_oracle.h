@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/fairness.h"
+#include "internal/core/model/queues/fairness.h"
 #include "pkg/base/ids.h"
 
 namespace narad::simtest {

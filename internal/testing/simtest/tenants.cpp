@@ -5,7 +5,7 @@
 
 #include "internal/cluster/metastore/move_requests.h"
 #include "internal/cluster/metastore/topic_settings.h"
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/testing/simtest/light_world.h"
 #include "internal/testing/simtest/tenant_oracle.h"
 

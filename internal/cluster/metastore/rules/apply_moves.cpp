@@ -8,7 +8,7 @@
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/plan_tracking.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {

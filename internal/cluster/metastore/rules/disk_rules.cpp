@@ -5,8 +5,8 @@
 #include "internal/cluster/metastore/command.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/holders.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/holders.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 

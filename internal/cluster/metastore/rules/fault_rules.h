@@ -1,5 +1,6 @@
 #pragma once
-// The rules that keep partitions off disks with a fault (internal/core/model/disk_fault.h). Pure.
+// The rules that keep partitions off disks with a fault (internal/core/model/disks/disk_fault.h).
+// Pure.
 #include <string>
 #include <string_view>
 #include <vector>

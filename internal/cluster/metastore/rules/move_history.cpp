@@ -1,5 +1,5 @@
 #include "internal/cluster/metastore/rules/move_history.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 
 #include <utility>
 

@@ -8,7 +8,7 @@
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/cluster/metastore/rules/fault_rules.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {

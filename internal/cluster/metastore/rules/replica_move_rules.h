@@ -7,7 +7,7 @@
 #include <cstdint>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/result.h"
 
 namespace narad::metastore {

@@ -9,7 +9,7 @@
 #include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/replicas_for_test.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {

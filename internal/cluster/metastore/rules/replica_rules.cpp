@@ -7,7 +7,7 @@
 #include "internal/cluster/metastore/rules/fault_rules.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/core/model/feature_level.h"
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 

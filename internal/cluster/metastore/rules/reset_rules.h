@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/command.h"
-#include "internal/core/model/reset.h"
+#include "internal/core/model/operations/reset.h"
 
 namespace narad::metastore {
 

@@ -3,7 +3,7 @@
 #include <map>
 
 #include "internal/cluster/metastore/rules/fault_rules.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/frontend/api/cluster/findings.h"
 #include "internal/frontend/api/cluster/node_status.h"
 #include "internal/frontend/api/cluster/operation_json.h"

@@ -7,7 +7,7 @@
 #include "internal/cluster/metastore/rules/move_blocks.h"
 #include "internal/cluster/metastore/rules/move_budget.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/frontend/api/cluster/node_status.h"
 #include "internal/frontend/api/cluster/replica_json.h"
 #include "pkg/base/text.h"

@@ -1,5 +1,5 @@
 // Handlers that list, start, abort, pause and resume partition moves.
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/frontend/api/cluster/convergence.h"
 #include "internal/frontend/api/cluster/move_json.h"
 #include "internal/frontend/api/gate.h"

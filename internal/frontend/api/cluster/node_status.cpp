@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 

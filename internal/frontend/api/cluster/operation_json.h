@@ -3,7 +3,7 @@
 // Every *_body() result ends with a newline.
 #include <string>
 
-#include "internal/core/model/operations.h"
+#include "internal/core/model/operations/operations.h"
 #include "internal/frontend/api/broker.h"
 #include "internal/frontend/api/status.h"
 #include "internal/operations/interface/admin.h"

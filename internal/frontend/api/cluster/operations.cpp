@@ -1,5 +1,5 @@
 // Handlers for decommission, forget, safe-to-stop, rebalance and explain.
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/frontend/api/cluster/convergence.h"
 #include "internal/frontend/api/cluster/operation_json.h"
 #include "internal/frontend/api/cluster/replica_json.h"

@@ -1,6 +1,6 @@
 #include "internal/frontend/api/cluster/replica_json.h"
 
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/operations/interface/replica_verdicts.h"
 
 namespace narad::api {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/queues/receipt.h"
 
 namespace narad::api {
 

@@ -1,8 +1,8 @@
 #include "internal/frontend/api/messages/batch.h"
 
 #include <utility>
-#include "internal/core/model/fairness.h"
-#include "internal/core/model/ordering.h"
+#include "internal/core/model/queues/fairness.h"
+#include "internal/core/model/topics/ordering.h"
 #include "internal/frontend/api/messages/origins.h"
 #include "internal/frontend/api/options.h"
 #include "pkg/base/bytes.h"

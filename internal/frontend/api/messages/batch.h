@@ -26,7 +26,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/message_id.h"
+#include "internal/core/model/messages/message_id.h"
 #include "internal/messages/formats/header_formats.h"
 #include "pkg/base/result.h"
 

@@ -4,7 +4,7 @@
 #include <charconv>
 #include <set>
 
-#include "internal/core/model/key_scan.h"
+#include "internal/core/model/queues/key_scan.h"
 #include "internal/frontend/api/messages/new_messages.h"
 #include "internal/messages/interface/backlogs.h"
 #include "internal/messages/interface/queues.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/message_block.h"
+#include "internal/core/model/messages/message_block.h"
 
 namespace narad::api {
 namespace {

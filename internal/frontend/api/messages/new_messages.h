@@ -4,8 +4,8 @@
 #include <span>
 #include <vector>
 
-#include "internal/core/model/message.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/messages/message.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/frontend/api/messages/batch.h"
 
 namespace narad::api {

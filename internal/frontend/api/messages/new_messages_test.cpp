@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "internal/core/model/message_block.h"
+#include "internal/core/model/messages/message_block.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {

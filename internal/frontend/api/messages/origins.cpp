@@ -1,6 +1,6 @@
 #include "internal/frontend/api/messages/origins.h"
 
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/queues/receipt.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
 

@@ -1,5 +1,5 @@
 // Handlers that show, delete and reschedule the message with a given id.
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/frontend/api/messages/batch.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/queues/queue_routes.h"

@@ -2,9 +2,9 @@
 #include "internal/messages/interface/backlogs.h"
 
 #include <set>
-#include "internal/core/model/consumer.h"
-#include "internal/core/model/expiry.h"
+#include "internal/core/model/disks/expiry.h"
 #include "internal/core/model/feature_level.h"
+#include "internal/core/model/queues/consumer.h"
 #include "internal/frontend/api/cluster/findings.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/queues/queue_routes.h"

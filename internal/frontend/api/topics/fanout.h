@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/child_lag.h"
+#include "internal/core/model/queues/child_lag.h"
 #include "pkg/async/task.h"
 
 namespace narad::api {

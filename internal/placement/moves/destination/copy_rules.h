@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 #include "internal/storage/delivery/lease_types.h"
 
 namespace narad::moves {

@@ -34,7 +34,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
-#include "internal/core/model/listing.h"
+#include "internal/core/model/operations/listing.h"
 #include "internal/placement/moves/destination/promotion_rules.h"
 #include "pkg/base/text.h"
 

@@ -2,7 +2,7 @@
 // before: what is staged may be the only copy of what was there.
 #include <gtest/gtest.h>
 
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/placement/moves/destination/runner_for_test.h"
 
 namespace narad::moves {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/rules/move_rules.h"
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"

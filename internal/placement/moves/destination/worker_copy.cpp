@@ -1,7 +1,7 @@
 // Worker: the move's decisions around a pass of the Copier, before the freeze or under it.
 #include <cerrno>
 
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/placement/moves/destination/worker.h"
 #include "pkg/base/text.h"
 

@@ -1,5 +1,5 @@
 // Worker: the end of a move, and the disposal of staging directories that no move needs.
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/placement/moves/destination/worker.h"
 #include "internal/storage/transfer/histories.h"
 #include "internal/storage/transfer/staging_history.h"

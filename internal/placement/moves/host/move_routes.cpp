@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "internal/core/model/move_fields.h"
+#include "internal/core/model/operations/move_fields.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
 #include "pkg/base/text.h"

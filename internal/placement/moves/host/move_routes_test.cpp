@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/cluster/peer/cluster_for_test.h"
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/placement/moves/host/remote_source.h"
 

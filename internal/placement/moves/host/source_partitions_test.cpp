@@ -2,7 +2,7 @@
 // watermark and segments read in that order.
 #include "internal/placement/moves/host/source_partitions.h"
 
-#include "internal/core/model/data_missing.h"
+#include "internal/core/model/disks/data_missing.h"
 #include "internal/placement/moves/host/move_world_for_test.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
 #include "pkg/seglog/names.h"

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "internal/core/model/holders.h"
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/holders.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/moves/sweep/local_copy.h"
 #include "internal/storage/partitions/old_logs.h"
 #include "pkg/base/text.h"

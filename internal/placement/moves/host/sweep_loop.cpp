@@ -1,6 +1,6 @@
 #include "internal/placement/moves/host/sweep_loop.h"
 
-#include "internal/core/model/holders.h"
+#include "internal/core/model/topics/holders.h"
 
 namespace narad::moves::host {
 

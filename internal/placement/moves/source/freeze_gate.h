@@ -15,8 +15,8 @@
 #include <string>
 #include <string_view>
 
-#include "internal/core/model/ownership.h"
-#include "internal/core/model/topic.h"
+#include "internal/core/model/topics/ownership.h"
+#include "internal/core/model/topics/topic.h"
 #include "internal/core/wire/move_messages.h"
 #include "internal/storage/partitions/access.h"
 #include "pkg/base/ids.h"

@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "internal/core/model/replica_moves.h"
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/moves/source/freeze_gate.h"
 #include "pkg/async/shield.h"
 #include "pkg/async/timeout.h"

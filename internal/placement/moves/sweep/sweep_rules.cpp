@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "internal/core/model/quarantine_reason.h"
+#include "internal/core/model/operations/quarantine_reason.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/format.h"
 #include "pkg/seglog/segment_age.h"

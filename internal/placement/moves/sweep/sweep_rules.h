@@ -12,8 +12,8 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/listing.h"
-#include "internal/core/model/remote_log.h"
+#include "internal/core/model/operations/listing.h"
+#include "internal/core/model/topics/remote_log.h"
 #include "pkg/seglog/marker.h"
 
 namespace narad::moves {

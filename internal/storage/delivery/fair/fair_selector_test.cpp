@@ -1,7 +1,7 @@
 // Tests of a Delivery whose topic is fair.
 #include <gtest/gtest.h>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/delivery/fixture_testing.h"
 
 namespace narad::delivery::testing {

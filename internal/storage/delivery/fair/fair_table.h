@@ -18,7 +18,7 @@
 #include <utility>
 #include <vector>
 
-#include "internal/core/model/key_scan.h"
+#include "internal/core/model/queues/key_scan.h"
 #include "internal/storage/delivery/fair/key_bucket.h"
 #include "internal/storage/delivery/fair/offset_queue.h"
 #include "internal/storage/delivery/leases.h"

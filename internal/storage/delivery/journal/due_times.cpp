@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "internal/core/model/attributes.h"
 #include "internal/core/model/clock_tolerance.h"
+#include "internal/core/model/messages/attributes.h"
 
 namespace narad::delivery {
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "internal/core/model/attributes.h"
+#include "internal/core/model/messages/attributes.h"
 
 namespace narad::delivery {
 namespace {

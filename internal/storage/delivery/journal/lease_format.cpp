@@ -4,7 +4,7 @@
 #include <map>
 #include <utility>
 
-#include "internal/core/model/receipt.h"
+#include "internal/core/model/queues/receipt.h"
 #include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/delivery/state_frames.h"
 

@@ -34,7 +34,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/core/model/window_marks.h"
+#include "internal/core/model/queues/window_marks.h"
 #include "internal/storage/delivery/consumer_state.h"
 
 namespace narad::delivery {

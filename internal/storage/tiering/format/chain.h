@@ -7,7 +7,7 @@
 // recorded.
 #include <vector>
 
-#include "internal/core/model/remote_log.h"
+#include "internal/core/model/topics/remote_log.h"
 #include "internal/storage/tiering/format/remote_segment.h"
 
 namespace narad::tiering {

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/store_writer.h"
+#include "internal/core/model/topics/store_writer.h"
 
 namespace narad::tiering {
 

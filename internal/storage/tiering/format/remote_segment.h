@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "internal/core/model/remote_log.h"
+#include "internal/core/model/topics/remote_log.h"
 #include "pkg/base/ids.h"
 #include "pkg/objstore/sha256.h"
 
