@@ -43,6 +43,22 @@ Task<void> yield(Env& env);
 namespace detail {
 // Calls Env::blocking. Not a template, so the handler code is compiled once for all jobs.
 Task<void> run_blocking(Env& env, const char* name, UniqueFunction job);
+
+// The coroutine and the shared state are compiled once for each type of result, and not for each
+// job.
+template <class R>
+struct BlockingJob {
+  virtual ~BlockingJob() = default;
+  virtual R run() = 0;
+  std::optional<R> result;
+};
+
+template <class R>
+Task<R> await_job(Env& env, const char* name, std::shared_ptr<BlockingJob<R>> job) {
+  UniqueFunction run{[job] { job->result.emplace(job->run()); }};
+  co_await run_blocking(env, name, std::move(run));
+  co_return std::move(*job->result);
+}
 }  // namespace detail
 
 // Runs `job` off the loop and returns its result, which must not be void (use Result<>). The job
@@ -50,14 +66,13 @@ Task<void> run_blocking(Env& env, const char* name, UniqueFunction job);
 template <class F>
 auto blocking(Env& env, const char* name, F job) -> Task<std::invoke_result_t<F&>> {
   using R = std::invoke_result_t<F&>;
-  struct State {
-    F job;
-    std::optional<R> result;
+  struct Job final : detail::BlockingJob<R> {
+    explicit Job(F f) : work(std::move(f)) {}
+    R run() override { return work(); }
+    F work;
   };
-  auto state = std::make_shared<State>(State{std::move(job), std::nullopt});
-  UniqueFunction run{[state] { state->result.emplace(state->job()); }};
-  co_await detail::run_blocking(env, name, std::move(run));
-  co_return std::move(*state->result);
+  detail::BlockingJob<R>* const erased = new Job(std::move(job));
+  return detail::await_job<R>(env, name, std::shared_ptr<detail::BlockingJob<R>>(erased));
 }
 
 // Returns the next connection. Throws system_error if the listener closes or the task is cancelled.

@@ -6,11 +6,8 @@
 //
 // run() boots the machine if it is down, runs the task to completion, and leaves the machine up for
 // the next run(). Call kill() between runs to simulate a crash.
-#include <boost/asio/co_spawn.hpp>
-#include <boost/asio/post.hpp>
-#include <exception>
+#include <memory>
 #include <optional>
-#include <stdexcept>
 #include <type_traits>
 
 #include "pkg/async/task.h"
@@ -38,43 +35,38 @@ class Solo {
   template <class F>
   auto run(F make, Nanos limit = std::chrono::hours(1)) {
     using T = typename std::invoke_result_t<F&, Env&>::value_type;
-    Env& env = this->env();
-    auto state = std::make_shared<State<T>>();
-    // The task is made inside the loop, and `make` outlives it: so `make` may have captures.
-    auto keep = std::make_shared<F>(std::move(make));
-    asio::post(env.executor, [state, keep, &env] {
-      asio::co_spawn(env.executor, wrap<T>((*keep)(env), state),
-                     [state, keep](std::exception_ptr error) {
-                       state->error = error;
-                       state->done = true;
-                     });
-    });
-    keep.reset();
-    const bool ended =
-        sim.run_until([&] { return state->done || !machine.up(); }, limit) && state->done;
-    if (!ended) throw std::runtime_error("the task did not end");
-    if (state->error) std::rethrow_exception(state->error);
-    if constexpr (!std::is_void_v<T>) return std::move(*state->value);
+    const std::shared_ptr<Job> done =
+        run_job(std::unique_ptr<Job>(new JobOf<F, T>(std::move(make))), limit);
+    if constexpr (!std::is_void_v<T>) return std::move(*static_cast<JobOf<F, T>&>(*done).value);
   }
 
   void kill(Machine::Kill kind = Machine::Kill::power_cut) { machine.kill(kind); }
 
  private:
-  template <class T>
-  struct State {
-    bool done = false;
-    std::exception_ptr error;
+  // Tests call run() with hundreds of lambdas, so as little as possible depends on their types.
+  struct Job {
+    virtual ~Job() = default;
+    virtual Task<void> start(Env& env) = 0;
+  };
+  template <class F, class T>
+  struct JobOf final : Job {
+    explicit JobOf(F f) : make(std::move(f)) {}
+    Task<void> start(Env& env) override {
+      if constexpr (std::is_void_v<T>) {
+        return make(env);
+      } else {
+        return keep(make(env), value);
+      }
+    }
+    F make;
     std::optional<std::conditional_t<std::is_void_v<T>, bool, T>> value;
   };
   template <class T>
-  static Task<void> wrap(Task<T> task, std::shared_ptr<State<T>> state) {
-    if constexpr (std::is_void_v<T>) {
-      co_await std::move(task);
-      state->value.emplace(true);
-    } else {
-      state->value.emplace(co_await std::move(task));
-    }
+  static Task<void> keep(Task<T> task, std::optional<T>& value) {
+    value.emplace(co_await std::move(task));
   }
+  // Returns the job once its task has ended.
+  std::shared_ptr<Job> run_job(std::unique_ptr<Job> job, Nanos limit);
 };
 
 }  // namespace narad::sim
