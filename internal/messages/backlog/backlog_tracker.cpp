@@ -196,7 +196,7 @@ void BacklogTracker::closed(const storage::OpenPartition& partition) {
   files_changed(partition.id);
   const bool is_same = entry.row.incarnation == partition.incarnation &&
                        entry.row.owned_by_move == partition.by_move;
-  if (!is_same || !entry.was_open || partition.log->hwm() < partition.end_at_open) return;
+  if (!is_same || !entry.counted || partition.log->hwm() < partition.end_at_open) return;
   if (const BacklogFigures last = figures_of(partition); last.in_flight == 0) entry.figures = last;
 }
 
