@@ -12,7 +12,7 @@ option(NARAD_FUZZ "Build the libFuzzer targets" OFF)
 option(NARAD_COVERAGE "Instrument for source coverage" OFF)
 option(NARAD_QUICK "Compile faster: no optimisation of the coroutine code in internal/ and cmd/, no fuzzer coverage" OFF)
 option(NARAD_PCH "Precompile headers" ON)
-set(NARAD_UNITY_BATCH 12 CACHE STRING "The most source files in one translation unit; 1 turns unity builds off")
+set(NARAD_UNITY_BATCH 40 CACHE STRING "The most source files in one translation unit; 1 turns unity builds off")
 set(NARAD_SANITIZE "" CACHE STRING "asan, tsan, ubsan or empty")
 
 # ---- compiler ------------------------------------------------------------------------------
@@ -61,15 +61,23 @@ if(_san)
   add_link_options(${_san})
 endif()
 
+# Clang is faster with tcmalloc, and writes the same objects. Without --target, it names the library of this machine.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libtcmalloc_minimal.so.4
+  OUTPUT_VARIABLE _allocator OUTPUT_STRIP_TRAILING_WHITESPACE)
+set(NARAD_UNCACHED_LAUNCHER "")
+if(IS_ABSOLUTE "${_allocator}")
+  set(NARAD_UNCACHED_LAUNCHER env LD_PRELOAD=${_allocator})
+endif()
+set(_launcher ${NARAD_UNCACHED_LAUNCHER})
 # Use ccache if it is installed. Paths are made relative to the root, so checkouts share the cache.
 # Depend mode saves a run of the preprocessor for each file that is not in the cache.
 find_program(CCACHE ccache)
 if(CCACHE)
-  set(_launcher ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
-      CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${_launcher})
-  set(CMAKE_C_COMPILER_LAUNCHER ${_launcher})
+  list(APPEND _launcher env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_PCH_EXTSUM=1 CCACHE_DEPEND=1
+    CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
 endif()
+set(CMAKE_CXX_COMPILER_LAUNCHER ${_launcher})
+set(CMAKE_C_COMPILER_LAUNCHER ${_launcher})
 
 # ---- third party ---------------------------------------------------------------------------
 find_package(Threads REQUIRED)
@@ -139,13 +147,20 @@ include(packaging/cmake/unity-build.cmake)
 include(packaging/cmake/directory.cmake)
 include(packaging/cmake/linked-packages.cmake)
 
-# These directories do no work for each message. Release builds optimise them for size, which takes
-# less time to compile.
+# These directories, and groups of a directory, do no work for each message. Release builds optimise
+# them for size, which takes far less time to compile.
 set(NARAD_CONTROL_PLANE
-  cmd/narad cmd/narad-demo cmd/narad-docs internal/core/config internal/placement/plans internal/placement/moves
-  internal/placement/moves/host internal/messages/backlog internal/messages/queue_admin internal/offline/quorum_recovery
-  internal/offline/repair internal/operations/admin internal/operations/findings internal/operations/monitor
-  internal/operations/quarantine internal/operations/rollback_watch internal/messages/freeing)
+  pkg/objstore
+  internal/core/config internal/cluster/membership internal/cluster/metastore/rules internal/cluster/metastore/storage
+  internal/storage/datadir internal/storage/tiering internal/storage/transfer
+  internal/placement/balancer internal/placement/plans internal/placement/moves internal/placement/moves/host
+  internal/messages/backlog internal/messages/queue_admin internal/messages/freeing internal/replication/scrub
+  internal/offline/fsck internal/offline/quorum_recovery internal/offline/repair
+  internal/operations/admin internal/operations/findings internal/operations/monitor internal/operations/quarantine
+  internal/operations/rollback_watch internal/operations/store_admin
+  internal/frontend/api/cluster internal/frontend/api/definitions internal/frontend/api/queues
+  internal/frontend/api/topics internal/frontend/api/users internal/frontend/responses internal/frontend/ui
+  internal/node cmd/flags cmd/narad cmd/narad-demo cmd/narad-docs)
 
 # A directory comes after its dependencies. docs/architecture.md describes the folders of internal/.
 foreach(dir

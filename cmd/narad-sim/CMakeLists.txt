@@ -1,5 +1,8 @@
 add_executable(narad-sim main.cpp)
 target_link_libraries(narad-sim PRIVATE cmd_flags internal_testing_simtest ${NARAD_MALLOC})
+if(NARAD_STATIC)
+  narad_link_libraries_first(narad-sim internal/testing/simtest)
+endif()
 set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "cmd/narad-sim: cmd/flags;internal/testing/simtest |\n")
 # ./dev test runs the first seeds of each scenario. ./dev ci-extra runs all that .ci/seeds lists, and
 # fails if a required mark was never reached. ./dev long many-seeds adds those in .ci/long-seeds.

@@ -17,3 +17,7 @@ target_link_libraries(cmd_narad PRIVATE narad_commit)
 
 add_executable(narad main.cpp)
 target_link_libraries(narad PRIVATE cmd_narad ${NARAD_MALLOC})
+narad_compile_as(narad library asio)
+if(NARAD_STATIC)
+  narad_link_libraries_first(narad cmd/narad)
+endif()

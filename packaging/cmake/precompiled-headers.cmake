@@ -1,30 +1,34 @@
-# Precompiled headers, in four layers. Each layer extends the one before it, and is built for each
-# kind of target that needs it: library (-O2), small (-Os) or test (-O0).
+# Precompiled headers, in five layers. Each layer extends the one before it, and is built for each
+# kind of target that needs it: library (-O2), small (-Oz) or test (-O0).
 #
 #   base        the standard library, Boost.JSON and pkg/base; for tests, also GoogleTest
 #   asio        Asio, pkg/env and pkg/async; for tests, also the simulator
 #   metastore   the metastore, and the other headers that most of its users include
+#   partitions  the open partitions, and the calls between nodes
 #   node        the whole node
 #
 # A change to a header recompiles every user of its layer, so list only what most of them include.
 # The debug preset precompiles nothing, so that missing includes are detected.
 set(NARAD_PCH_base <algorithm> <array> <atomic> <charconv> <chrono> <cstdint> <cstdlib> <cstring> <deque>
   <functional> <list> <map> <memory> <optional> <set> <span> <string> <string_view> <unordered_map> <utility>
-  <variant> <vector> <boost/json.hpp> <pkg/base/assert.h> <pkg/base/text.h>)
+  <variant> <vector> <boost/json.hpp> <pkg/base/assert.h> <pkg/base/text.h> <pkg/json/writer.h>)
 set(NARAD_PCH_base_test <filesystem> <fstream> <gmock/gmock.h> <gtest/gtest.h>)
 set(NARAD_PCH_asio <boost/asio/bind_cancellation_slot.hpp> <boost/asio/bind_executor.hpp> <boost/asio/co_spawn.hpp>
   <boost/asio/post.hpp> <boost/system/system_error.hpp> <pkg/async/task_group.h> <pkg/async/timeout.h>)
 set(NARAD_PCH_asio_test <pkg/sim/solo.h>)
 set(NARAD_PCH_metastore <internal/cluster/metastore/metastore.h> <internal/core/model/messages/message.h> <internal/core/model/queues/queue.h>
   <internal/core/model/operations/listing.h> <pkg/http/router.h> <pkg/seglog/recovery.h>)
+set(NARAD_PCH_partitions <internal/storage/partitions/partitions.h> <internal/cluster/peer/peers.h>
+  <internal/cluster/peer/server.h> <internal/core/wire/broker_messages.h> <internal/messages/interface/broker.h>
+  <internal/storage/delivery/journal/stored_leases.h> <pkg/async/concurrent_tasks.h> <pkg/metrics/registry.h>)
 set(NARAD_PCH_node <internal/node/node.h>)
-set(NARAD_PCH_LAYERS base asio metastore node)
+set(NARAD_PCH_LAYERS base asio metastore partitions node)
 
 # Test sources are not optimised, which halves the time they take to compile. The libraries that
 # they test are the ones that ship.
 set(NARAD_OPTIONS_test -O0 -fno-sanitize=fuzzer-no-link)
 set(NARAD_OPTIONS_library "")
-set(NARAD_OPTIONS_small -Os)
+set(NARAD_OPTIONS_small -Oz)
 
 # Makes TARGET's sources use the precompiled header NAME. Its path is relative to the build
 # directory, because CMake's REUSE_FROM would put the checkout's path in ccache's key.
@@ -54,7 +58,7 @@ function(narad_add_pchs kind)
     # The file contains this checkout's path, so it is not cached, and ccache hashes NAME.pch.sum in its
     # place. ccache also hashes every header in it, because Clang lists those as dependencies of its users.
     set(file ${CMAKE_BINARY_DIR}/CMakeFiles/${name}.dir/${name}.cpp.o)
-    set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER "" NARAD_PCH_FILE ${file})
+    set_target_properties(${name} PROPERTIES CXX_COMPILER_LAUNCHER "${NARAD_UNCACHED_LAUNCHER}" NARAD_PCH_FILE ${file})
     file(CONFIGURE OUTPUT pch/${name}.pch.sum CONTENT "${text}")
     file(CREATE_LINK ${file} ${CMAKE_BINARY_DIR}/pch/${name}.pch SYMBOLIC)
     set(parent ${name})
@@ -100,6 +104,7 @@ endfunction()
 # REQUIRES: unless LAYER is base, TARGET links Asio, whose headers need its library.
 function(narad_compile_as target kind layer)
   target_compile_options(${target} PRIVATE ${NARAD_OPTIONS_${kind}})
+  set_target_properties(${target} PROPERTIES NARAD_KIND ${kind})
   if(NOT NARAD_PCH)
     return()
   endif()

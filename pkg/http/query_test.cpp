@@ -5,7 +5,7 @@
 namespace narad::http {
 namespace {
 
-using std::string_literals::operator""s;
+using namespace std::string_literals;
 
 TEST(Query, FirstOccurrence_IsDecoded) {
   const Query q("key=a%20b+c&partition=3&key=other&empty=&flag&%6bey2=x");

@@ -100,4 +100,10 @@ std::string time_text(std::int64_t unix_s) {
   return text;
 }
 
+void write_texts(json::Writer& w, std::string_view name, const std::vector<std::string>& texts) {
+  w.key(name).begin_array();
+  for (const std::string& text : texts) w.value(text);
+  w.end_array();
+}
+
 }  // namespace narad::cli

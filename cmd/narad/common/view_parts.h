@@ -11,6 +11,7 @@
 #include "pkg/base/result.h"
 #include "pkg/json/document.h"
 #include "pkg/json/table.h"
+#include "pkg/json/writer.h"
 
 namespace narad::cli {
 
@@ -72,5 +73,8 @@ std::string cut(std::string text, std::size_t columns);
 // Returns a time such as "2026-07-09T16:36:40Z", or "-" for 0.
 std::string time_text(std::int64_t unix_s);
 inline std::string time_text(UnixMillis time) { return time_text(time.value() / 1000); }
+
+// Writes a member that is an array of strings.
+void write_texts(json::Writer& w, std::string_view name, const std::vector<std::string>& texts);
 
 }  // namespace narad::cli

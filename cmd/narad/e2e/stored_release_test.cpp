@@ -325,11 +325,18 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   EXPECT_EQ(as(login, "POST", "/v1/topics/Blobs.raw/produce", "x").status, 403);
 }
 
+std::string archive_name(const ::testing::TestParamInfo<std::string>& info) { return info.param; }
+
+// The levels of the releases, and the present one.
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
-                         ::testing::Values("bccbb52", "level2", "level3", "level4", "level5",
-                                           "level6", "level7", "level8", "level9", "level10",
-                                           "level11", "level12", "level13"),
-                         [](const auto& info) { return info.param; });
+                         ::testing::Values("bccbb52", "level5", "level11", "level12", "level13",
+                                           "level14"),
+                         archive_name);
+// Those between the releases run in `./dev ci-extra`.
+INSTANTIATE_TEST_SUITE_P(Intermediate, StoredRelease,
+                         ::testing::Values("level2", "level3", "level4", "level6", "level7",
+                                           "level8", "level9", "level10"),
+                         archive_name);
 
 }  // namespace
 }  // namespace narad::e2e

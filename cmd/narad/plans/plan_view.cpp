@@ -114,12 +114,6 @@ std::string time_line(const PlanPreview& p) {
              freeze_ms == 0 ? "" : cat("longest freeze: about ", freeze_text(freeze_ms), '\n'));
 }
 
-void write_texts(json::Writer& w, std::string_view name, const std::vector<std::string>& texts) {
-  w.key(name).begin_array();
-  for (const std::string& text : texts) w.value(text);
-  w.end_array();
-}
-
 void write_move(json::Writer& w, const MoveCost& move) {
   const plans::Placement& place = move.placement;
   w.begin_object().member("topic", place.partition.topic);

@@ -5,6 +5,7 @@
 #include <map>
 #include <set>
 
+#include "cmd/narad/common/view_parts.h"
 #include "internal/core/config/config.h"
 #include "internal/core/config/names.h"
 #include "pkg/base/ip_address.h"
@@ -149,12 +150,6 @@ std::string node_argument(const NodeDescription& node) {
   if (!node.zone.empty()) text += cat(",zone=", node.zone);
   for (const std::string& name : node.names) text += cat(",name=", name);
   return text;
-}
-
-void write_texts(json::Writer& w, std::string_view name, const std::vector<std::string>& texts) {
-  w.key(name).begin_array();
-  for (const std::string& text : texts) w.value(text);
-  w.end_array();
 }
 
 Result<void> read_texts(json::Value value, std::vector<std::string>& out) {

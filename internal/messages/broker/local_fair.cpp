@@ -25,7 +25,9 @@ LocalBroker::Offers LocalBroker::offers_of(const metastore::TopicRow& row) {
       apply_settings(consumers, row.topic);
       const FairOffer offer = consumers.fair_offer(caps_of(row.topic));
       if (!consumers.is_offer_prepared()) offers.unprepared.push_back(id.partition);
-      if (storage::may_serve(storage::Purpose::lease, open->standing()).value_or(true)) {
+      // A partition that fails stays a source, so that the consume reports its error.
+      if (const auto may = storage::may_serve(storage::Purpose::lease, open->standing());
+          !may || may.value()) {
         offers.sources.push_back({id.partition.value(), offer});
         add_offer(offers.best, offer);
       }

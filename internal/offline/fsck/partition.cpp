@@ -4,6 +4,7 @@
 
 #include "internal/offline/fsck/segment_reader.h"
 #include "internal/offline/salvage/log_ends.h"
+#include "internal/storage/delivery/consumer_files.h"
 #include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/storage/delivery/stored_state.h"
 #include "internal/storage/side_files/side_files.h"

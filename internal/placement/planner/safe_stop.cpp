@@ -17,7 +17,7 @@ using metastore::MemberStatus;
 using metastore::State;
 
 // Counts partitions or moves, and keeps the first one as an example.
-struct Tally {
+struct StopTally {
   std::uint64_t count = 0;
   std::string first;
   void add(std::string text) {
@@ -108,7 +108,7 @@ class StopCheck {
   }
 
   void check_replicas() {
-    const auto report = [&](const Tally& partitions, std::string_view advice) {
+    const auto report = [&](const StopTally& partitions, std::string_view advice) {
       if (partitions.count == 0) return;
       add_reason(
           StopRule::min_in_sync,
@@ -246,7 +246,7 @@ class StopCheck {
   const raft::Configuration& configuration_;
   const wire::LeaderFacts& facts_;
   const std::set<std::string>& absent_;
-  Tally owned_, needed_, needed_for_damage_, always_needed_, sources_, inbound_, rescues_;
+  StopTally owned_, needed_, needed_for_damage_, always_needed_, sources_, inbound_, rescues_;
   StopVerdict verdict_;
 };
 

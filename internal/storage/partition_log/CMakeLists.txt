@@ -1,1 +1,2 @@
-narad_directory(DEPS pkg/base pkg/async pkg/seglog internal/core/model TEST_DEPS pkg/env/real pkg/sim)
+narad_directory(DEPS pkg/base pkg/async pkg/seglog internal/core/model TEST_DEPS pkg/env/real pkg/sim
+  SWEEPS PartitionHistory.*)

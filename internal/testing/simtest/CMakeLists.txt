@@ -8,6 +8,7 @@ narad_directory(
     internal/offline/salvage internal/offline/fsck
     internal/offline/quorum_recovery internal/operations/interface internal/node
   TEST_LABELS sim
-  EXTRA_TESTS CrashPoints.* FoundPlans.* MovesWorld.FaultsAtItsSteps*
+  EXTRA_TESTS CrashPoints.* FoundPlans.* MovesWorld.FaultsAtItsSteps* All/Planted* *World.UnderRandomFaults*
+    MembersWorld.PlannerLeftToItself*
   TEST_TIMEOUT 600
   OPTIMISED_TESTS)

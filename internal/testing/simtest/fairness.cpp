@@ -115,9 +115,9 @@ std::vector<Offset> App::ends_of_jobs(FairRun& run) {
   for (std::uint32_t p = 0; p < run.topic.partitions; ++p) {
     const auto open =
         world_.open_at_owner({{run.topic.name, PartitionId(p)}, run.topic.incarnation});
-    const bool delivers =
-        open && open->role &&
-        storage::may_serve(storage::Purpose::lease, open->standing()).value_or(false);
+    const Result<bool> may =
+        open && open->role ? storage::may_serve(storage::Purpose::lease, open->standing()) : false;
+    const bool delivers = may && may.value();
     ends.push_back(delivers ? open->log->hwm() : Offset(0));
   }
   return ends;

@@ -137,8 +137,8 @@ Task<Result<void>> add_counts(Call& call, TextMap& attributes) {
   const metastore::TopicRowPtr queue = broker.view()->topics.get(call.topic().name);
   if (!queue) co_return no_such_topic();
   call.shared.counts.forget_deleted(*broker.view());
-  const auto counts =
-      call.shared.counts.count(*queue, stats.value_or(std::vector<broker::PartitionStat>()));
+  const std::vector<broker::PartitionStat> none;
+  const auto counts = call.shared.counts.count(*queue, stats ? stats.value() : none);
   if (!counts && !stats) co_return stats.error();
   if (!counts)
     co_return Error(Errc::unavailable,

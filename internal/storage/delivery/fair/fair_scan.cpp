@@ -21,7 +21,7 @@ constexpr Nanos kScanRetryPause = std::chrono::milliseconds(100);
 // One consume prepares for this long. The next one goes on from there.
 constexpr Nanos kPrepareTime = std::chrono::seconds(1);
 // For this long, a new table leases nothing while the keys of resumed leases are being fetched.
-constexpr Nanos kFetchWait = std::chrono::seconds(10);
+constexpr Nanos kScanFetchWait = std::chrono::seconds(10);
 // A partition may use this much for ready records, and again for waiting ones and for buckets, even
 // if the node's memory for fair topics is used up.
 constexpr std::uint64_t kOwnMemoryBytes = 256U << 10U;
@@ -234,7 +234,8 @@ Task<Result<void>> FairSelector::learn_keys(std::size_t records_max) {
   for (const Offset offset : unidentified_leases()) {
     const Result<void> read = co_await identify(offset, 1);
     if (read && !deadline.passed(state_.env)) continue;
-    if (!read && read.error().code() == Errc::busy && state_.now() < table_began_at_ + kFetchWait)
+    if (!read && read.error().code() == Errc::busy &&
+        state_.now() < table_began_at_ + kScanFetchWait)
       co_return state_.read_error(read.error());
     identifies_leases_at_ = state_.now() + kPrepareTime;
     break;
