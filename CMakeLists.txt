@@ -148,10 +148,11 @@ include(packaging/cmake/directory.cmake)
 include(packaging/cmake/linked-packages.cmake)
 
 # These directories, and groups of a directory, do no work for each message. Release builds optimise
-# them for size, which takes far less time to compile.
+# them for size, which takes far less time to compile. Membership and the node are not among them,
+# because every reading of the clock and every call between nodes passes through them.
 set(NARAD_CONTROL_PLANE
   pkg/objstore
-  internal/core/config internal/cluster/membership internal/cluster/metastore/rules internal/cluster/metastore/storage
+  internal/core/config internal/cluster/metastore/rules internal/cluster/metastore/storage
   internal/storage/datadir internal/storage/tiering internal/storage/transfer
   internal/placement/balancer internal/placement/plans internal/placement/moves internal/placement/moves/host
   internal/messages/backlog internal/messages/queue_admin internal/messages/freeing internal/replication/scrub
@@ -160,7 +161,7 @@ set(NARAD_CONTROL_PLANE
   internal/operations/rollback_watch internal/operations/store_admin
   internal/frontend/api/cluster internal/frontend/api/definitions internal/frontend/api/queues
   internal/frontend/api/topics internal/frontend/api/users internal/frontend/responses internal/frontend/ui
-  internal/node cmd/flags cmd/narad cmd/narad-demo cmd/narad-docs)
+  cmd/flags cmd/narad cmd/narad-demo cmd/narad-docs)
 
 # A directory comes after its dependencies. docs/architecture.md describes the folders of internal/.
 foreach(dir

@@ -129,7 +129,7 @@ endfunction()
 
 # Sets OUT_SOURCES to the C++ sources of the directory and its groups, and OUT_GROUPS to those groups.
 function(narad_find_sources out_sources out_groups)
-  file(GLOB found RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cpp */*.cpp)
+  file(GLOB found RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} CONFIGURE_DEPENDS *.cpp */*.cpp */*.h)
   set(sources)
   set(groups)
   foreach(source ${found})
@@ -141,6 +141,7 @@ function(narad_find_sources out_sources out_groups)
       list(APPEND groups ${dir}/${group})
     endif()
   endforeach()
+  list(FILTER sources INCLUDE REGEX "\\.cpp$")  # a group may have only headers
   list(REMOVE_DUPLICATES groups)
   set(${out_sources} ${sources} PARENT_SCOPE)
   set(${out_groups} ${groups} PARENT_SCOPE)

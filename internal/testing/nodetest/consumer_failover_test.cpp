@@ -1,6 +1,5 @@
 // What a replicated partition's consumers, children and dead-letter topic see of a failover. Node 2
 // is the first owner.
-#include "internal/messages/interface/backlogs.h"
 #include "internal/messages/interface/queues.h"
 #include "internal/operations/interface/replicas.h"
 #include "internal/testing/nodetest/fanout_for_test.h"
@@ -13,7 +12,6 @@ using namespace std::chrono_literals;
 class ConsumerFailover : public FanoutTest {
  protected:
   void SetUp() override {
-    options.tracks_backlog = true;
     options.wrap_dead_letter_target = [this](dispatch::CommitTarget& inner) {
       return std::make_unique<ScriptedTarget>(inner, script);
     };
@@ -292,18 +290,6 @@ TEST_F(ConsumerFailover, OwnerDiesWhileItsSuccessorsAcksAreRepaired_ItWaitsForTh
   lose_owner();
   ASSERT_EQ(owner_of(c, parent), 3);
   EXPECT_EQ(deliveries(), Counts{});
-}
-
-TEST_F(ConsumerFailover, BacklogOfASuccessorThatNobodyPolls_IncludesTheLastAcks) {
-  produce(5);
-  c.sim.run_for(10s);
-  settle(lease().at(0), SettleMode::ack);
-  c.sim.run_for(200ms);
-  lose_owner();
-  c.sim.run_for(1s);
-  const auto summary =
-      c.on(1, c.running(1).node.backlogs().summarize({c.broker(1).view()->topics.get("orders")}));
-  EXPECT_EQ(summary.topics.at(0).messages, 4u);
 }
 
 TEST_F(ConsumerFailover, Child_GetsEachLaterRecordOnce) {

@@ -96,6 +96,20 @@ class OrderedTest : public QueueTest {
 
 // ---- the window --------------------------------------------------------------------------------
 
+TEST_F(OrderedTest, OnlyCopyOfTheLeasesIsDamaged_ConsumesAreRefusedUntilTheyCouldHaveEnded) {
+  begin_with(1, kOrdered);
+  put("a1");
+  ASSERT_EQ(take(parent).size(), 1U);
+  restart(1, true, [&] {
+    c.machine(1).disk().corrupt("/data/topics/orders/p00000/consumer.leases", 9, std::byte{1});
+  });
+  const auto refused = consume_once(c, 1, parent);
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().text(), HasSubstr("its leases are damaged"));
+  c.sim.run_for(std::chrono::milliseconds(parent.visibility_timeout_ms));
+  EXPECT_THAT(texts_of(take(parent)), ElementsAre("a1"));
+}
+
 using Window = OrderedTest;
 
 TEST_F(Window, Repeat_GetsTheOriginalsPlaceThroughAnyNodeAndAfterEveryChange) {

@@ -46,6 +46,7 @@ class TieredBacklog : public FourNodes {
   }
   void await_closing() {
     ASSERT_TRUE(sim.run_until([&] { return !is_open(); }, 3min));
+    sim.run_for(1s);  // for its last writes
   }
   static Task<bool> refresh(backlog::BacklogTracker& tracker) {
     co_await tracker.refresh();

@@ -60,7 +60,7 @@ class TrueCounts : public QueueTest {
 
  private:
   static Task<void> poll(Env& env, Node& node, std::shared_ptr<std::set<States>> seen) {
-    for (;; co_await sleep_for(env, 20ms)) {
+    for (;; co_await sleep_for(env, 50ms)) {
       std::vector<metastore::TopicRowPtr> topics{node.broker().view()->topics.get("orders")};
       const messages::BacklogSummary summary =
           co_await node.backlogs().summarize(std::move(topics));
@@ -114,6 +114,19 @@ TEST_F(TrueCounts, JobsArriveWhileTheOwnerRestarts_ItCountsThemWhenItHasItsParti
   wait_until([&] { return owner_of(c, parent) == 2; });
   EXPECT_EQ(states_of(once_complete()), States(50, 0, 0));
   EXPECT_THAT(*seen, Each(States(50, 0, 0)));
+}
+
+TEST_F(TrueCounts, AckJustBeforeAFailover_IsCountedByTheSuccessor) {
+  begin_counting(3);
+  replicate();
+  produce(5);
+  c.sim.run_for(10s);
+  ASSERT_TRUE(settle(parent, take(parent, 1).at(0), SettleMode::ack));
+  c.sim.run_for(200ms);
+  watch();
+  lose_owner();
+  EXPECT_EQ(states_of(once_complete()), States(4, 0, 0));
+  EXPECT_THAT(*seen, Each(States(4, 0, 0)));
 }
 
 TEST_F(TrueCounts, NewOwnerWaitsForASilentReplica_ReportsNoFigures) {
@@ -192,7 +205,7 @@ class RandomCounts : public TrueCounts, public ::testing::WithParamInterface<int
   void disturb(sim::Rng& random) {
     const int owner = owner_of(c, parent);
     const std::uint64_t kind = random.below(4);
-    if (kind == 0) c.sim.run_for(3min);  // it may be closed as idle
+    if (kind == 0) c.sim.run_for(50s);  // it may be closed as idle
     if (kind == 1) EXPECT_TRUE(move_to(c, parent, owner == 2 ? 3 : 2));
     if (kind >= 2) restart(owner == 1 ? 2 : owner, kind == 2);
     wait_until([&] { return row(parent).in_sync.size() == row(parent).replicas.size(); });
@@ -206,7 +219,7 @@ class RandomCounts : public TrueCounts, public ::testing::WithParamInterface<int
 TEST_P(RandomCounts, AfterAnyWorkAndAnyDisturbance_EqualThoseOfTheOpenPartition) {
   const auto seed = static_cast<std::uint64_t>(GTEST_FLAG_GET(random_seed)) * 100 + GetParam();
   sim::Rng random(seed);
-  begin_counting(3, 60'000);
+  begin_counting(3, 20'000);
   if (seed % 2 == 0) replicate();
   produce(1);
   watch();
@@ -221,6 +234,8 @@ TEST_P(RandomCounts, AfterAnyWorkAndAnyDisturbance_EqualThoseOfTheOpenPartition)
     disturb(random);
     ASSERT_EQ(states_of(once_complete()), expected);
     ASSERT_THAT(*seen, Each(expected));
+    // The first call may use a connection from before a power cut.
+    (void)c.on(1, c.broker(1).partial_partition_stats("orders", {}));
     ASSERT_EQ(progress(parent), open);
   }
 }

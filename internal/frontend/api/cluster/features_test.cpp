@@ -30,8 +30,8 @@ TEST(Features, MembersOfTwoReleases_AreListedWithTheirVersions) {
   Mixed f;
   f.runs("n2", {});
   EXPECT_EQ(f.get("/v1/cluster/features").body,
-            R"({"feature_level":1,"supported_feature_level":13,"members":[)"
-            R"({"id":"n1","status":"alive","version":"0.5.0","feature_level":13},)"
+            R"({"feature_level":1,"supported_feature_level":14,"members":[)"
+            R"({"id":"n1","status":"alive","version":"0.5.0","feature_level":14},)"
             R"({"id":"n2","status":"alive","version":"0.1.0","feature_level":1}]})"
             "\n");
   EXPECT_THAT(f.get("/v1/cluster/members?detail=1").body, HasSubstr(R"("version":"0.1.0")"));
@@ -56,7 +56,7 @@ TEST(Features, RaisePastADeadMember_NeedsSkipDead) {
   EXPECT_EQ(refused.status, 409);
   EXPECT_THAT(refused.body, HasSubstr("--skip-dead"));
   EXPECT_EQ(f.post("/v1/cluster/features/raise?skip_dead=true").status, 200);
-  EXPECT_THAT(f.broker.calls, ElementsAre("raise to 13"));
+  EXPECT_THAT(f.broker.calls, ElementsAre("raise to 14"));
 }
 
 TEST(Features, RouteOfAHigherLevel_Is409AndNamesTheNodesUntilTheLevelRises) {

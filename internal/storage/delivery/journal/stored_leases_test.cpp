@@ -276,7 +276,7 @@ TEST_F(LastingLeases, LastOrderedLeaseIsDamaged_ItIsNotTakenForATornWrite) {
   Bytes damaged = journal().value();
   damaged[end - 1] ^= std::byte{1};
   restart_with(damaged);
-  EXPECT_FALSE(try_consume());
+  EXPECT_TRUE(delivery->stored_leases().why_blocked());
 }
 
 TEST_F(LastingLeases, HeldForARedrive_GoesToNoConsumerAndIsNotStored) {
