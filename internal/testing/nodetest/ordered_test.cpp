@@ -101,7 +101,8 @@ TEST_F(OrderedTest, OnlyCopyOfTheLeasesIsDamaged_ConsumesAreRefusedUntilTheyCoul
   put("a1");
   ASSERT_EQ(take(parent).size(), 1U);
   restart(1, true, [&] {
-    c.machine(1).disk().corrupt("/data/topics/orders/p00000/consumer.leases", 9, std::byte{1});
+    const std::string journal = "/data/topics/payments/p00000/consumer.leases";
+    ASSERT_TRUE(c.machine(1).disk().corrupt(journal, 9, std::byte{1}));
   });
   const auto refused = consume_once(c, 1, parent);
   ASSERT_FALSE(refused);

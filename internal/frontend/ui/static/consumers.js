@@ -34,7 +34,8 @@ export function consumersSection({now}, source) {
     data.consumers.length === 0
       ? empty(`No consumer has polled ${data.unavailable_nodes.length > 0 ? 'the other nodes' : 'this topic'} in the last five minutes.`)
       : table({name: `consumers of ${data.topic}`, key: c => [c.user, c.client, c.address, c.api].join(' '), columns}, data.consumers),
-    (data.partitions_unavailable || 0) > 0 && note('warn', 'Some partitions have not reported their leases, so the consumers may hold more.'),
+    (data.partitions_unavailable || 0) > 0 &&
+      note('warn', 'Some partitions have not reported their leases, so the consumers may hold more.'),
     data.truncated && note('warn', 'There are more consumers than the cluster lists.'),
   ]);
 }
