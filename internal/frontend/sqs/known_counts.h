@@ -2,6 +2,7 @@
 // KnownCounts remembers the counts that each partition of a queue last reported to this node. SQS
 // has no way to say that a count is unknown, and an autoscaler would act on a 0. It is only in
 // memory. Pure.
+#include <chrono>
 #include <map>
 #include <optional>
 #include <vector>
@@ -20,11 +21,15 @@ struct QueueCounts {
 
 class KnownCounts {
  public:
+  // How long a queue that was empty is taken to be so while a partition does not report.
+  static constexpr Nanos kEmptyFor = std::chrono::minutes(1);
+
   // Adds up the queue's partitions. One that has no complete counts in `stats` contributes its last
-  // ones, or else what it has reported. Returns nullopt if the queue would look empty, although a
-  // partition's counts have never been known.
+  // ones, or else what it has reported. Returns nullopt if the queue would look empty, unless all
+  // its partitions have reported within kEmptyFor and since the last note_send().
   std::optional<QueueCounts> count(const metastore::TopicRow& queue,
-                                   const std::vector<broker::PartitionStat>& stats);
+                                   const std::vector<broker::PartitionStat>& stats, Nanos now);
+  void note_send(Incarnation queue);
   // Drops the entries of deleted queues, once there may be many.
   void forget_deleted(const metastore::State& state);
 
@@ -32,6 +37,7 @@ class KnownCounts {
   struct Queue {
     std::string name;
     std::vector<std::optional<ConsumerProgress>> partitions;
+    std::optional<Nanos> all_reported_at;
   };
   std::map<Incarnation, Queue> queues_;
 };

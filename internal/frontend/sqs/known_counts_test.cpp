@@ -5,6 +5,8 @@
 namespace narad::sqs {
 namespace {
 
+constexpr Nanos kNow = std::chrono::hours(1);
+
 // A queue with two used partitions and one unused.
 metastore::TopicRow counted_queue() {
   metastore::TopicRow queue;
@@ -25,19 +27,36 @@ TEST(KnownCounts, PartitionIsSilentOrStillCollecting_KeepsItsLastCounts) {
   const ConsumerProgress busy{.backlog = 50, .in_flight = 5, .delayed = 3, .exhausted = 1};
   const QueueCounts all{41, 6, 3};
   const broker::PartitionStat empty = reported(1, ConsumerProgress());
-  EXPECT_EQ(known.count(counted_queue(), {reported(0, busy), empty}), all);
-  EXPECT_EQ(known.count(counted_queue(), {reported(0, std::nullopt), empty}), all);
-  EXPECT_EQ(known.count(counted_queue(), {reported(0, ConsumerProgress{.complete = false}), empty}),
-            all);
-  EXPECT_EQ(known.count(counted_queue(), {}), all);
-  EXPECT_EQ(known.count(counted_queue(), {reported(0, ConsumerProgress()), empty}), QueueCounts());
+  EXPECT_EQ(known.count(counted_queue(), {reported(0, busy), empty}, kNow), all);
+  EXPECT_EQ(known.count(counted_queue(), {reported(0, std::nullopt), empty}, kNow), all);
+  EXPECT_EQ(
+      known.count(counted_queue(), {reported(0, ConsumerProgress{.complete = false}), empty}, kNow),
+      all);
+  EXPECT_EQ(known.count(counted_queue(), {}, kNow), all);
+  EXPECT_EQ(known.count(counted_queue(), {reported(0, ConsumerProgress()), empty}, kNow),
+            QueueCounts());
 }
 
 TEST(KnownCounts, PartitionThatWasNeverKnown_DoesNotMakeTheQueueLookEmpty) {
   KnownCounts known;
-  EXPECT_EQ(known.count(counted_queue(), {reported(1, ConsumerProgress())}), std::nullopt);
-  EXPECT_EQ(known.count(counted_queue(), {reported(1, ConsumerProgress{.backlog = 2})}),
+  EXPECT_EQ(known.count(counted_queue(), {reported(1, ConsumerProgress())}, kNow), std::nullopt);
+  EXPECT_EQ(known.count(counted_queue(), {reported(1, ConsumerProgress{.backlog = 2})}, kNow),
             (QueueCounts{2, 0, 0}));
+}
+
+TEST(KnownCounts, PartitionOfAnEmptyQueueIsSilent_ZeroStandsOnlyBrieflyAndUntilASend) {
+  KnownCounts known;
+  const metastore::TopicRow queue = counted_queue();
+  const broker::PartitionStat first = reported(0, ConsumerProgress());
+  const broker::PartitionStat second = reported(1, ConsumerProgress());
+  EXPECT_EQ(known.count(queue, {first, second}, kNow), QueueCounts());
+  EXPECT_EQ(known.count(queue, {second}, kNow + KnownCounts::kEmptyFor / 2), QueueCounts());
+  const Nanos later = kNow + KnownCounts::kEmptyFor;
+  EXPECT_EQ(known.count(queue, {second}, later), std::nullopt);
+
+  EXPECT_EQ(known.count(queue, {first, second}, later), QueueCounts());
+  known.note_send(queue.topic.incarnation);
+  EXPECT_EQ(known.count(queue, {second}, later), std::nullopt);
 }
 
 }  // namespace

@@ -187,7 +187,9 @@ interface TopicBacklog {
   finished_bytes?: number; full?: string; failed_per_second?: number; dead_lettered_per_second?: number;
   consumers?: number; paused?: boolean; expires_at?: number; dead_letter_link?: string;
 }
-interface Consumers { topic: string; consumers: Consumer[]; truncated: boolean; partitions_unavailable?: number; unavailable_nodes: Unanswered[] }
+interface Consumers {
+  topic: string; consumers: Consumer[]; truncated: boolean; partitions_unavailable?: number; unavailable_nodes: Unanswered[];
+}
 interface Holder { user: string; client: string; address: string; api: string }
 interface Consumer extends Holder {
   last_poll_at_ms: number; waiting_polls: number; deliveries: number;

@@ -67,9 +67,13 @@ struct BacklogTracker::Read {
     stored = backlog.value();
     const std::optional<Offset> first = stored->figures.first_due;
     if (tail == Tail::skip || !first || stored->first_is_remote) return;
-    const auto time = read_commit_time(fs, directory, *first);
-    scanned = time.has_value();
-    if (scanned) committed = time.value();
+    const auto times = read_record_times(fs, directory, *first);
+    scanned = times.has_value();
+    if (!scanned || !times.value()) return;
+    committed = times.value()->committed;
+    // A record can be rescheduled to a time before that in its attributes.
+    if (stored->delayed_until == UnixMillis(0))
+      stored->delayed_until = std::min(times.value()->due, now);
     if (committed > now) committed = std::min(stored->segment_written, now);  // by a fast clock
   }
 };

@@ -4,6 +4,7 @@
 #include <functional>
 #include <vector>
 
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/delivery/stored_state.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/file_source.h"
@@ -76,6 +77,24 @@ Result<void> scan(FileSystem& fs, const Segment& segment, Offset verify_from,
     NARAD_TRY(const bool more, scanner.next());
     if (!more || !visit(scanner.item())) return ok();
   }
+}
+
+// Returns 0 if the record has no delay, or is damaged.
+Result<UnixMillis> read_due_time(FileSystem& fs, const Segment& segment,
+                                 const seglog::ScanItem& frame, Offset offset) {
+  NARAD_TRY(const seglog::ControlCheck control, seglog::read_control(fs, segment.path));
+  NARAD_TRY(auto file, fs.open(segment.path, OpenMode::read));
+  seglog::FileSource source(*file, kScanWindowBytes, segment.stat.size);
+  NARAD_TRY(const ByteView bytes, source.at(frame.at, frame.bytes, true));
+  seglog::ReadRequest request;
+  request.from = offset;
+  UnixMillis due{0};
+  const auto sink = [&](Offset at, UnixMillis committed, const seglog::RecordView& record) {
+    if (at == offset) due = due_time(record.attributes, committed).value_or(due);
+  };
+  NARAD_TRY(seglog::read_frames(bytes.first(std::min<std::size_t>(bytes.size(), frame.bytes)),
+                                control.control.log, {frame.from, frame.to}, request, sink));
+  return due;
 }
 
 // Returns the end of the intact frames that follow the stored high watermark without a gap.
@@ -231,16 +250,21 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
   return stored;
 }
 
-Result<std::optional<UnixMillis>> read_commit_time(FileSystem& fs, const std::string& directory,
-                                                   Offset offset) {
+Result<std::optional<RecordTimes>> read_record_times(FileSystem& fs, const std::string& directory,
+                                                     Offset offset) {
   NARAD_TRY(const std::vector<Segment> segments, list_segments(fs, directory));
-  std::optional<UnixMillis> time;
-  const auto visit = [&](const seglog::ScanItem& item) {
-    if (item.has_header && item.to > offset) time = item.header.commit_time;
-    return !time;
-  };
-  NARAD_TRY(scan(fs, segment_of(segments, offset), seglog::kNoOffset, visit));
-  return time;
+  const Segment& segment = segment_of(segments, offset);
+  std::optional<seglog::ScanItem> frame;
+  NARAD_TRY(scan(fs, segment, seglog::kNoOffset, [&](const seglog::ScanItem& item) {
+    if (item.has_header && item.to > offset) frame = item;
+    return !frame;
+  }));
+  if (!frame) return std::optional<RecordTimes>();
+  RecordTimes times{frame->header.commit_time};
+  if (frame->kind == seglog::ScanItem::Kind::frame) {
+    NARAD_TRY(times.due, read_due_time(fs, segment, *frame, std::max(offset, frame->from)));
+  }
+  return std::optional(times);
 }
 
 }  // namespace narad::backlog

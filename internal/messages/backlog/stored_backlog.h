@@ -77,9 +77,14 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
                                           const Assignment& row, std::optional<Offset> start,
                                           Tail tail, const Counting& how = {});
 
-// Returns the commit time of the first readable record at or above `offset` in the segment that
-// holds it, or nullopt if there is none. Reads that segment's frame headers up to the record.
-Result<std::optional<UnixMillis>> read_commit_time(FileSystem& fs, const std::string& directory,
-                                                   Offset offset);
+struct RecordTimes {
+  UnixMillis committed{0};
+  UnixMillis due{0};  // 0 if it was produced without a delay
+};
+
+// Returns the times of the first readable record at or above `offset` in the segment that holds
+// it, or nullopt if there is none. Reads that segment's frame headers up to the record.
+Result<std::optional<RecordTimes>> read_record_times(FileSystem& fs, const std::string& directory,
+                                                     Offset offset);
 
 }  // namespace narad::backlog

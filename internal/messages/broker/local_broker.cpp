@@ -6,6 +6,7 @@
 #include "internal/core/model/disks/store_errors.h"
 #include "internal/core/model/messages/attributes.h"
 #include "internal/storage/deduplication/deduplicator.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -158,6 +159,8 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   if (!may) co_return std::optional<storage::Pin>();
   if (leases && assignment.remote.acked != Offset(0))
     (void)pin->delivery->purge(assignment.remote.acked);
+  if (purpose == Purpose::lease || purpose == Purpose::settle)
+    pin->delivery->stored_leases().note_consumer();
   if (purpose != Purpose::read) apply_settings(*pin->delivery, row.topic);
   co_return std::optional(std::move(pin));
 }

@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "internal/messages/broker/local_broker.h"
+#include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/upload_lag.h"
 
 namespace narad::broker {
@@ -14,6 +15,7 @@ PartitionStat with_records_in_store(PartitionStat stat, const RemoteLog& remote)
   stat.oldest_offset = remote.start;
   stat.next_offset = stat.high_watermark = remote.end;
   stat.consumers = ConsumerProgress{remote.start, remote.end.minus(remote.start), 0};
+  stat.consumers->complete = false;
   stat.commits_wait = storage::kRebuildingText;
   return stat;
 }
@@ -48,8 +50,11 @@ Task<Result<std::vector<PartitionStat>>> LocalBroker::stats(std::string name,
 Task<Result<std::optional<storage::Pin>>> LocalBroker::open_to_count(TopicPartition id,
                                                                      Incarnation incarnation) {
   NARAD_CO_TRY(const auto topic, row(id, incarnation));
+  const bool was_open = partitions_.find_open(id) != nullptr;
   NARAD_CO_TRY(auto pin, co_await open_for(storage::Purpose::read, *topic, id));
-  if (pin) (*pin)->delivery->set_retry_rules(retry_rules_of(topic->topic));
+  if (!pin) co_return pin;
+  (*pin)->delivery->set_retry_rules(retry_rules_of(topic->topic));
+  if (!was_open) (*pin)->delivery->stored_leases().wait_for_consumer();
   co_return pin;
 }
 

@@ -169,6 +169,37 @@ TEST_F(TrueCounts, ReadyAndDelayedMessagesAfterAnOrderlyRestart_AreCountedWithou
   EXPECT_FALSE(is_open());
 }
 
+TEST_F(TrueCounts, DelayEndedBeforeARestart_IsNoPartOfTheAge) {
+  begin_counting(1);
+  accept(parent, 1, delayed_by(100s));
+  c.sim.run_for(110s);
+  restart(1, true);
+  c.sim.run_for(5s);
+  const std::uint64_t age_ms = once_complete().oldest_age_ms;
+  EXPECT_GE(age_ms, 14'000U);
+  EXPECT_LT(age_ms, 60'000U);
+}
+
+TEST_F(TrueCounts, HolderReturnsSomeTimeAfterTheNode_CountingHasNotEndedItsLease) {
+  begin_counting(1);
+  produce(1);
+  const auto held = take(parent, 1, 6s);
+  restart(1, true);
+  c.sim.run_for(20s);
+  EXPECT_EQ(states_of(once_complete()), States(0, 1, 0));
+  EXPECT_TRUE(take(parent).empty());
+  EXPECT_TRUE(settle(parent, held.at(0), SettleMode::ack));
+}
+
+TEST_F(TrueCounts, NoConsumerReturnsAfterARestart_TheLeaseEndsAllTheSame) {
+  begin_counting(1);
+  produce(1);
+  ASSERT_EQ(take(parent, 1, 6s).size(), 1U);
+  restart(1, true);
+  c.sim.run_for(40s);
+  EXPECT_EQ(states_of(once_complete()), States(1, 0, 0));
+}
+
 TEST_F(TrueCounts, MessagesOfADelayChildThatAreNotDue_AreShownAsInItsParent) {
   begin_counting(3);
   const Topic later = create_child("later", 60'000);

@@ -138,7 +138,8 @@ Task<Result<void>> add_counts(Call& call, TextMap& attributes) {
   if (!queue) co_return no_such_topic();
   call.shared.counts.forget_deleted(*broker.view());
   const std::vector<broker::PartitionStat> none;
-  const auto counts = call.shared.counts.count(*queue, stats ? stats.value() : none);
+  const auto counts =
+      call.shared.counts.count(*queue, stats ? stats.value() : none, call.context.env.clock.mono());
   if (!counts && !stats) co_return stats.error();
   if (!counts)
     co_return Error(Errc::unavailable,
@@ -229,7 +230,12 @@ Task<Reply> get_queue_attributes(Call& call) {
   };
   TextMap attributes = attributes_of(call.topic(), call.region);
   if (std::ranges::any_of(kCountAttributes, is_asked)) {
-    NARAD_CO_TRY(co_await add_counts(call, attributes));
+    const Result<void> counted = co_await add_counts(call, attributes);
+    // Clients ask for all attributes to read the settings, which must work during an outage too.
+    const bool is_named = std::ranges::any_of(
+        kCountAttributes, [&names](std::string_view name) { return names.contains(name); });
+    if (!counted && (is_named || counted.error().code() != Errc::unavailable))
+      co_return counted.error();
   }
   for (const std::string_view name : names) {
     if (name == "All" || attributes.contains(name) || is_attribute_name(name)) continue;

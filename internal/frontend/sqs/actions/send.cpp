@@ -87,6 +87,7 @@ Task<Result<void>> admit_message(Call& call, const api::Destination& to,
 
 // Lets later polls and counts on this node wait for messages that are still in its ingress WAL.
 void note_send(Call& call, const api::Destination& to) {
+  call.shared.counts.note_send(call.topic().incarnation);
   if (to.ordering().deduplicates()) return;
   call.shared.sends.expect(call.topic().incarnation, call.context.env.clock.mono());
 }

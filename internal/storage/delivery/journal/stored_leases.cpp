@@ -271,9 +271,25 @@ Task<void> StoredLeases::await_service() {
   update_expiry();
 }
 
+void StoredLeases::wait_for_consumer() {
+  if (consumers_ != Consumers::none_yet || state_.closing) return;
+  consumers_ = Consumers::awaited;
+  update_expiry();
+  state_.tasks.spawn("delivery: await a consumer", end_wait_for_consumer());
+}
+
+Task<void> StoredLeases::end_wait_for_consumer() {
+  co_await sleep_for(state_.env, kConsumerWait);
+  note_consumer();
+}
+
+void StoredLeases::note_consumer() {
+  if (std::exchange(consumers_, Consumers::assumed_back) == Consumers::awaited) update_expiry();
+}
+
 void StoredLeases::update_expiry() {
-  const bool suspends =
-      is_sealed() || !is_in_service() || (!grants_unstored() && !journal_.is_ready());
+  const bool suspends = is_sealed() || !is_in_service() || consumers_ == Consumers::awaited ||
+                        (!grants_unstored() && !journal_.is_ready());
   if (state_.closing || table_.is_expiry_suspended() == suspends) return;
   if (suspends) {
     table_.suspend_expiry(state_.now());
@@ -306,7 +322,8 @@ void StoredLeases::unseal() {
 
 void StoredLeases::check_invariants() const {
   NARAD_ASSERT(!is_sealed() || extended_, "only level 13 has final entries");
-  NARAD_ASSERT(!is_sealed() || table_.is_expiry_suspended(), "a sealed lease could expire");
+  NARAD_ASSERT(!is_sealed() || table_.is_expiry_suspended() || state_.closing,
+               "a sealed lease could expire");
   NARAD_ASSERT(resumed_.empty() || !journal_.has_begun());
 }
 

@@ -16,6 +16,7 @@ class StoredLeases {
  public:
   // The journal holds this many changes before the other consumer files must take them over.
   static constexpr std::uint64_t kChangesMax = 65'536;
+  static constexpr Nanos kConsumerWait = std::chrono::seconds(30);
 
   // `state` must outlive this object.
   StoredLeases(DeliveryState& state, LeaseVersion stored);
@@ -36,6 +37,10 @@ class StoredLeases {
 
   // Lets no lease expire while its holder cannot extend it. Call when the node leaves service.
   void update_expiry();
+  // Call if the partition was opened only to be counted, which may be long before the holders are
+  // back. No lease then expires until note_consumer(), or for kConsumerWait.
+  void wait_for_consumer();
+  void note_consumer();
 
   // ---- A planned change of owner
 
@@ -118,6 +123,8 @@ class StoredLeases {
     sealed_final,  // the journal says that no lease is settled after it
   };
 
+  enum class Consumers : std::uint8_t { none_yet, awaited, assumed_back };
+
   // Whether consumers get leases that the journal does not have. They then need no journal that is
   // ready, and the stored ones are dated by the wall clock.
   virtual bool grants_unstored() const = 0;
@@ -140,6 +147,7 @@ class StoredLeases {
   void give_up_lost_leases();
   bool is_in_service() const;
   Task<void> await_service();
+  Task<void> end_wait_for_consumer();
   void note_clock();
   LeaseState describe();
   StoredLease describe(const LeaseTable::HeldLease& held) const;
@@ -147,6 +155,7 @@ class StoredLeases {
 
   bool extended_ = false;
   Phase phase_ = Phase::serving;
+  Consumers consumers_ = Consumers::none_yet;
   std::optional<Nanos> clock_offset_;  // of the wall clock from the monotonic one
   bool may_be_misdated_ = false;
   bool suspect_ = false;
