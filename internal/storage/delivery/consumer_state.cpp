@@ -160,6 +160,8 @@ std::uint32_t version_needed(const DeliveryHistory& history) {
     return count.rescheduled || std::cmp_greater(count.wait_ms, kShortDelayMax.count());
   };
   const auto has_receives = [](const DeliveryCount& count) { return count.uncounted != 0; };
+  const auto has_age = [](const DeliveryCount& count) { return count.ready_ms != 0; };
+  if (std::ranges::any_of(history.counts, has_age)) return kAgesHistoryVersion;
   if (std::ranges::any_of(history.counts, has_receives)) return kReceivesHistoryVersion;
   if (std::ranges::any_of(history.counts, needs_full)) return kFullHistoryVersion;
   return is_basic(history) ? kConsumerStateVersion : kShortWaitsHistoryVersion;
@@ -175,9 +177,12 @@ void put_counts(Bytes& out, const std::vector<DeliveryCount>& counts, std::uint3
     const DeliveryCount& count = counts[written];
     NARAD_ASSERT(base <= count.offset);
     to.varint(count.offset.minus(base));
-    const std::uint64_t deliveries = count.deliveries;
-    to.varint(with_marks ? 2 * deliveries + (count.rescheduled ? 1 : 0) : deliveries);
-    to.varint(count.wait_ms);
+    NARAD_ASSERT(count.wait_ms == 0 || count.ready_ms == 0);
+    std::uint64_t deliveries = count.deliveries;
+    if (with_marks) deliveries = 2 * deliveries + (count.rescheduled ? 1 : 0);
+    if (version >= kAgesHistoryVersion) deliveries = 2 * deliveries + (count.ready_ms != 0 ? 1 : 0);
+    to.varint(deliveries);
+    to.varint(count.wait_ms + count.ready_ms);
     if (version >= kReceivesHistoryVersion) to.varint(count.uncounted);
   }
   ByteWriter(out).varint(written);
@@ -201,16 +206,19 @@ std::optional<DeliveryHistory> take_history(ByteReader& in, std::uint32_t versio
   for (Offset next{0}; out.counts.size() < counts;) {
     const Offset offset = take_offset(in, next);
     std::uint64_t deliveries = in.varint();
+    const bool is_ready = version >= kAgesHistoryVersion && deliveries % 2 == 1;
+    if (version >= kAgesHistoryVersion) deliveries /= 2;
     const bool rescheduled = version >= kFullHistoryVersion && deliveries % 2 == 1;
     if (version >= kFullHistoryVersion) deliveries /= 2;
-    const std::uint64_t wait_ms = in.varint();
+    const std::uint64_t time_ms = in.varint();
     const std::uint64_t uncounted = version >= kReceivesHistoryVersion ? in.varint() : 0;
     if (!in.ok() || std::max(deliveries, uncounted) > UINT32_MAX ||
-        std::cmp_greater(wait_ms, kMessageDelayMax.count())) {
+        std::cmp_greater(time_ms, kMessageDelayMax.count())) {
       return std::nullopt;
     }
-    out.counts.push_back({offset, static_cast<std::uint32_t>(deliveries), wait_ms, rescheduled,
-                          static_cast<std::uint32_t>(uncounted)});
+    out.counts.push_back({offset, static_cast<std::uint32_t>(deliveries), is_ready ? 0 : time_ms,
+                          rescheduled, static_cast<std::uint32_t>(uncounted),
+                          is_ready ? time_ms : 0});
   }
   const std::uint64_t rejections = version != kConsumerStateVersion ? in.varint() : 0;
   if (rejections > kRejectionsMax) return std::nullopt;
@@ -252,7 +260,7 @@ Bytes encode_history(std::uint64_t identity, UnixMillis written_at,
 
 DecodedHistory decode_history(ByteView file) {
   DecodedHistory out;
-  Header header = take_header(file, kHistoryMagic, kReceivesHistoryVersion);
+  Header header = take_header(file, kHistoryMagic, kAgesHistoryVersion);
   out.identity = header.id.identity;
   if (header.readability != Readability::intact) {
     out.readability = header.readability;

@@ -21,7 +21,8 @@
 //                    number of rejections, each {varint distance as for counts, varint length,
 //                    reason}. Version 3 holds a full history. Its deliveries are doubled, plus 1
 //                    for a rescheduled record. In version 4, each count ends with a varint of the
-//                    receives that were no deliveries.
+//                    receives that were no deliveries. In version 5, the deliveries are doubled
+//                    once more, plus 1 if the time is that since the delay ended.
 //   runs:            varint count, then per run varint distance from the end of the one before (the
 //                    first from the frontier, in entries from 0), varint offsets in it; ascending,
 //                    not adjacent.
@@ -44,6 +45,7 @@ inline constexpr std::uint32_t kConsumerStateVersion = 1;
 inline constexpr std::uint32_t kShortWaitsHistoryVersion = 2;
 inline constexpr std::uint32_t kFullHistoryVersion = 3;
 inline constexpr std::uint32_t kReceivesHistoryVersion = 4;
+inline constexpr std::uint32_t kAgesHistoryVersion = 5;
 inline constexpr std::size_t kConsumerHeaderBytes = 32;
 inline constexpr std::size_t kJournalEntryHeaderBytes = 24;
 inline constexpr const char* kSnapshotFileName = "consumer.offset";

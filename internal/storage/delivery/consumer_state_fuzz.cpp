@@ -89,8 +89,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
   // A history, and one with this content.
   try_history(input);
-  for (const std::uint32_t deliveries : {1u, 0u}) {  // which select the version
-    Bytes history = encode_history(7, UnixMillis(1), {{{Offset(0), deliveries, 1}}, {}});
+  // The count selects the version.
+  for (const DeliveryCount& count :
+       {DeliveryCount{.wait_ms = 1}, DeliveryCount{.deliveries = 0, .wait_ms = 1},
+        DeliveryCount{.ready_ms = 1}}) {
+    Bytes history = encode_history(7, UnixMillis(1), {{count}, {}});
     history.resize(kConsumerHeaderBytes);
     history.insert(history.end(), input.begin(), input.end());
     const std::uint64_t seal = xxh3(history, 7);

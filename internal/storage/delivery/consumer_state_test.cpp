@@ -171,6 +171,16 @@ TEST(ConsumerState, RescheduledRecordOrLongWait_HasVersion3) {
   EXPECT_EQ(decode_history(file).history, full);
 }
 
+TEST(ConsumerState, RecordThatIsReadyAfterAWait_HasVersion5) {
+  const DeliveryHistory full{{{.offset = Offset(5), .ready_ms = 300}, {Offset(7), 2, 9, true, 3}},
+                             {}};
+  const Bytes file = encode_history(77, UnixMillis(1), full);
+  EXPECT_EQ(load_le<std::uint32_t>(file.data() + 4), 5u);
+  EXPECT_EQ(to_hex(ByteView(file).first(file.size() - 8).subspan(kConsumerHeaderBytes)),
+            "020505ac0200010a09030000");
+  EXPECT_EQ(decode_history(file).history, full);
+}
+
 TEST(ConsumerState, HistoryCutOrChanged_IsDamaged) {
   const Bytes file = encode_history(77, UnixMillis(1), kHistory);
   for (std::size_t at = 0; at < file.size(); ++at) {

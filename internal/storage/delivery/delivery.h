@@ -74,6 +74,8 @@ struct DeliveryConfig {
   bool replicated = false;  // see LeaseJournal::Options
   // Returns whether the formats of feature level 13 may be written. Empty: they may not.
   std::function<bool()> stores_all_leases;
+  // Whether the history may say when waits have ended (feature level 14). Unset means no.
+  std::function<bool()> stores_ages;
   // Returns false while the node is starting or stopping, and takes no settlements. Empty: never.
   std::function<bool()> is_in_service;
   Event* service_began = nullptr;  // notified when that may have become true; required with it

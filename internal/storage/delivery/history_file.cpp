@@ -13,11 +13,15 @@ namespace {
 void count_waits_from(LoadedHistory& loaded, UnixMillis now) {
   const std::uint64_t passed_ms = millis_between(loaded.written_at, now);
   for (DeliveryCount& count : loaded.history.counts) {
-    if (count.wait_ms <= passed_ms &&
-        (count.rescheduled || (count.deliveries > 0 && count.wait_ms > 0)))
-      loaded.ended_ms_ago.emplace_back(count.offset, passed_ms - count.wait_ms);
-    else if (count.wait_ms <= passed_ms && count.wait_ms > 0)
-      loaded.undelayed_ms_ago.emplace_back(count.offset, passed_ms - count.wait_ms);
+    if (count.wait_ms <= passed_ms && (count.rescheduled || count.wait_ms + count.ready_ms > 0)) {
+      const std::uint64_t ago_ms = std::min(count.ready_ms + passed_ms - count.wait_ms,
+                                            static_cast<std::uint64_t>(kMessageDelayMax.count()));
+      const bool was_first_delay = !count.rescheduled && count.deliveries == 0;
+      (was_first_delay ? loaded.undelayed_ms_ago : loaded.ended_ms_ago)
+          .emplace_back(count.offset, ago_ms);
+      // Below feature level 14, no count may get one.
+      if (count.ready_ms != 0) count.ready_ms = ago_ms;
+    }
     count.wait_ms = wait_ms_at(count.wait_ms, loaded.written_at, now);
   }
   if (start_of_wait(loaded.written_at, now) > now) loaded.written_at = now;

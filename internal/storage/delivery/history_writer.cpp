@@ -42,6 +42,8 @@ DeliveryHistory HistoryWriter::current(HistoryScope scope) {
                                                     : HistoryScope::basic);
   if (scope == HistoryScope::full && config_.stores_all_leases && config_.stores_all_leases())
     table_.add_uncounted(history.counts);
+  if (scope == HistoryScope::full && config_.stores_ages && config_.stores_ages())
+    table_.date_ended_waits(at.mono, history.counts);
   return history;
 }
 

@@ -56,6 +56,7 @@ struct DeliveryCount {
   std::uint64_t wait_ms = 0;    // the rest of its delay
   bool rescheduled = false;     // the due time in its attributes no longer applies
   std::uint32_t uncounted = 0;  // receives that did not count as deliveries; level 13
+  std::uint64_t ready_ms = 0;   // the time since its last wait ended, if it had one; level 14
   friend bool operator==(const DeliveryCount&, const DeliveryCount&) = default;
 };
 

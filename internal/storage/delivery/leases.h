@@ -50,6 +50,8 @@ class LeaseTable {
   bool restore(Nanos now, const DeliveryHistory& history, bool first_delays = true);
   // A live lease is not counted: if it is lost with the table, its consumer has not failed.
   DeliveryHistory history(Nanos now, HistoryScope scope) const;
+  // Sets `ready_ms` in the counts that history() has just returned.
+  void date_ended_waits(Nanos now, std::vector<DeliveryCount>& counts) const;
 
   // Adds uncounted() to the counts of such a history.
   void add_uncounted(std::vector<DeliveryCount>& counts) const;

@@ -7,6 +7,12 @@
 #include "pkg/base/assert.h"
 
 namespace narad::delivery {
+namespace {
+
+// A wait of this length tells the next owner that the record's age does not count from its commit.
+constexpr int kEndedWaitMs = 1;
+
+}  // namespace
 
 bool LeaseTable::restore(Nanos now, const DeliveryHistory& history, bool first_delays) {
   bool any = false;
@@ -30,8 +36,23 @@ bool LeaseTable::restore(Nanos now, const DeliveryHistory& history, bool first_d
     }
     const Nanos due = now + std::chrono::milliseconds(count.wait_ms);
     put_back(count.offset, count.deliveries, due > now ? std::optional(due) : std::nullopt);
+    if (count.ready_ms != 0)
+      note_ended_wait(count.offset, now - std::chrono::milliseconds(count.ready_ms));
   }
   return any;
+}
+
+void LeaseTable::date_ended_waits(Nanos now, std::vector<DeliveryCount>& counts) const {
+  for (DeliveryCount& count : counts) {
+    const auto ended =
+        count.wait_ms == kEndedWaitMs ? ended_waits_.find(count.offset) : ended_waits_.end();
+    if (ended == ended_waits_.end() || retry_of(count.offset).value_or(RetryIndex::Entry()).due)
+      continue;
+    const auto ago =
+        std::clamp<Nanos>(now - ended->second, std::chrono::milliseconds(1), kMessageDelayMax);
+    count.ready_ms = static_cast<std::uint64_t>(ago / std::chrono::milliseconds(1));
+    count.wait_ms = 0;
+  }
 }
 
 DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
@@ -52,11 +73,10 @@ DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
     }
     if (entry.deliveries == 0 && !full) return;
     const Nanos wait = std::clamp<Nanos>(entry.due.value_or(now) - now, Nanos(0), wait_max);
-    // A millisecond tells the next owner that the record's age does not count from its commit.
     const bool has_waited =
         !entry.due && !exhausted_.contains(offset) && ended_waits_.contains(offset);
     const auto wait_ms =
-        has_waited ? 1 : std::chrono::ceil<std::chrono::milliseconds>(wait).count();
+        has_waited ? kEndedWaitMs : std::chrono::ceil<std::chrono::milliseconds>(wait).count();
     out.counts.push_back({offset, entry.deliveries, static_cast<std::uint64_t>(wait_ms)});
   });
   out.counts.insert(out.counts.end(), leased.rbegin(), leased.rend());

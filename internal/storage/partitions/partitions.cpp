@@ -637,6 +637,9 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   config.stores_all_leases = [this] {
     return metastore_.view()->feature_level >= kMachineFaultsFeatureLevel;
   };
+  config.stores_ages = [this] {
+    return metastore_.view()->feature_level >= kTrueCountsFeatureLevel;
+  };
   if (const auto topic = metastore_.view()->topics.get(id.topic)) {
     config.visibility =
         std::min(std::chrono::milliseconds(topic->topic.visibility_timeout_ms), kVisibilityMax);

@@ -180,6 +180,19 @@ TEST_F(TrueCounts, DelayEndedBeforeARestart_IsNoPartOfTheAge) {
   EXPECT_LT(age_ms, 60'000U);
 }
 
+TEST_F(TrueCounts, RetryThatIsDue_KeepsItsAgeThroughEveryChange) {
+  begin_counting(3);
+  accept(parent, 1);
+  c.sim.run_for(20s);
+  ASSERT_TRUE(settle(parent, take(parent).at(0), {SettleMode::nack, 10s}));
+  const Nanos due = c.sim.now() + 10s;
+  c.sim.run_for(60s);
+  through_every_change([&] {
+    const std::chrono::milliseconds age(once_complete().oldest_age_ms);
+    EXPECT_LT(std::chrono::abs(c.sim.now() - due - age), 2s) << age.count();
+  });
+}
+
 TEST_F(TrueCounts, HolderReturnsSomeTimeAfterTheNode_CountingHasNotEndedItsLease) {
   begin_counting(1);
   produce(1);
