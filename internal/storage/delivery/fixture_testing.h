@@ -1,6 +1,7 @@
 #pragma once
 // For the tests of this directory: a Delivery on a simulated machine.
 #include <gtest/gtest.h>
+#include <boost/asio/co_spawn.hpp>
 
 #include "internal/storage/delivery/delivery_testing.h"
 #include "pkg/async/timeout.h"

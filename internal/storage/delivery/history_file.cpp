@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/delivery/journal/due_times.h"
 #include "pkg/base/text.h"
 
