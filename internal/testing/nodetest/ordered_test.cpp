@@ -683,7 +683,7 @@ TEST_F(InOrder, BatchRunsOutBeforeANewOwnerHasScanned_OnlyItsFirstHasFailed) {
   ASSERT_EQ(take(parent, 2, 5s).size(), 2u);
   restart(1, false);
   ASSERT_EQ(progress(parent).in_flight, 2u);
-  c.sim.run_for(10s);
+  c.sim.run_for(40s);  // the owner first waits for a consumer
   const auto again = take(parent);
   EXPECT_EQ(again.at(0).delivery_count, 2u);
   EXPECT_EQ(again.at(1).delivery_count, 1u);

@@ -130,7 +130,7 @@ Task<Result<void>> adopt_sources(Call& call, const Topic& target) {
   co_return ok();
 }
 
-Task<Result<void>> add_counts(Call& call, TextMap& attributes) {
+Task<Result<void>> add_counts(Call& call, TextMap& attributes, bool is_named) {
   co_await await_recent_sends(call);
   broker::Interface& broker = call.context.broker;
   const auto stats = co_await broker.partial_partition_stats(call.topic().name, {});
@@ -141,6 +141,8 @@ Task<Result<void>> add_counts(Call& call, TextMap& attributes) {
   const auto counts =
       call.shared.counts.count(*queue, stats ? stats.value() : none, call.context.env.clock.mono());
   if (!counts && !stats) co_return stats.error();
+  // Clients ask for all attributes to read the settings, which one silent owner must not prevent.
+  if (!counts && !is_named) co_return ok();
   if (!counts)
     co_return Error(Errc::unavailable,
                     "a partition of the queue has not reported its messages; try again");
@@ -230,12 +232,9 @@ Task<Reply> get_queue_attributes(Call& call) {
   };
   TextMap attributes = attributes_of(call.topic(), call.region);
   if (std::ranges::any_of(kCountAttributes, is_asked)) {
-    const Result<void> counted = co_await add_counts(call, attributes);
-    // Clients ask for all attributes to read the settings, which must work during an outage too.
     const bool is_named = std::ranges::any_of(
         kCountAttributes, [&names](std::string_view name) { return names.contains(name); });
-    if (!counted && (is_named || counted.error().code() != Errc::unavailable))
-      co_return counted.error();
+    NARAD_CO_TRY(co_await add_counts(call, attributes, is_named));
   }
   for (const std::string_view name : names) {
     if (name == "All" || attributes.contains(name) || is_attribute_name(name)) continue;
