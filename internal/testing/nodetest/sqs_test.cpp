@@ -379,6 +379,27 @@ TEST(SqsNodes, Counts_AreRefusedWhileNoPartitionReports) {
   EXPECT_EQ(c.sqs(owner % 3 + 1, "GetQueueAttributes", all).code(), "ServiceUnavailable");
 }
 
+TEST(SqsNodes, EmptyQueueWithOneSilentOwner_HasItsSettingsButNoCounts) {
+  SqsCluster c(39, [](Config& config) { config.topic.default_replication_factor = 1; });
+  ASSERT_EQ(c.native(1, http::Method::post, "/v1/topics", R"({"name":"q","partitions":3})").status,
+            201);
+  for (int p = 0; p < 3; ++p) {
+    ASSERT_EQ(
+        c.native(1, http::Method::post, cat("/v1/topics/q/produce?partition=", p), "m").status,
+        202);
+  }
+  c.sim.run_for(2s);
+  ASSERT_EQ(c.sqs(1, "PurgeQueue").code(), "ok");
+  c.machine(3).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(5s);
+  const auto all = c.sqs(1, "GetQueueAttributes", R"("AttributeNames":["All"])");
+  EXPECT_THAT(all.body, HasSubstr("VisibilityTimeout"));
+  EXPECT_THAT(all.body, ::testing::Not(HasSubstr("ApproximateNumberOfMessages")));
+  EXPECT_EQ(
+      c.sqs(1, "GetQueueAttributes", R"("AttributeNames":["ApproximateNumberOfMessages"])").code(),
+      "ServiceUnavailable");
+}
+
 TEST(SqsNodes, RequestWithoutItsOwnSignature_ChangesNothing) {
   SqsCluster c;
   ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");

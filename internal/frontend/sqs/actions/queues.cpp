@@ -142,7 +142,10 @@ Task<Result<void>> add_counts(Call& call, TextMap& attributes, bool is_named) {
       call.shared.counts.count(*queue, stats ? stats.value() : none, call.context.env.clock.mono());
   if (!counts && !stats) co_return stats.error();
   // Clients ask for all attributes to read the settings, which one silent owner must not prevent.
-  if (!counts && !is_named) co_return ok();
+  const auto has_responded = [](const broker::PartitionStat& stat) {
+    return stat.consumers.has_value();
+  };
+  if (!counts && !is_named && std::ranges::any_of(stats.value(), has_responded)) co_return ok();
   if (!counts)
     co_return Error(Errc::unavailable,
                     "a partition of the queue has not reported its messages; try again");
