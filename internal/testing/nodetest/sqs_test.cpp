@@ -389,7 +389,7 @@ TEST(SqsNodes, EmptyQueueWithOneSilentOwner_HasItsSettingsButNoCounts) {
         202);
   }
   c.sim.run_for(2s);
-  ASSERT_EQ(c.sqs(1, "PurgeQueue").code(), "ok");
+  ASSERT_EQ(c.native(1, http::Method::post, "/v1/topics/q/purge", "{}").status, 200);
   c.machine(3).kill(sim::Machine::Kill::power_cut);
   c.sim.run_for(5s);
   const auto all = c.sqs(1, "GetQueueAttributes", R"("AttributeNames":["All"])");
