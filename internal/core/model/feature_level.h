@@ -23,9 +23,8 @@
 //      pulses and positions as new objects, large headers, the purges and late commits of
 //      deduplication windows, the freeing of settled messages, limits on a topic's size, fair
 //      topics, the reasons of nacks, the holders of leases, searches and snoozes
-//  14  the reports of partitions that do not know their counts yet, and of the messages that a
-//  child
-//      has yet to get from its parent
+//  14  the reports of partitions that do not know their counts yet and of the messages that a child
+//      has yet to get from its parent, and the stored ends of waits
 #include <cstdint>
 #include <string>
 #include <string_view>

@@ -155,8 +155,8 @@ class BacklogTracker {
   AskAboutFreeing freeing_;  // may be empty
   std::function<bool()> may_open_ = [] { return false; };
   Open open_;
-  std::optional<RaftIndex>
-      followed_;               // the version of the assignments; unset until the first refresh
+  // The version of the assignments. It is unset until the first refresh.
+  std::optional<RaftIndex> followed_;
   std::size_t uncounted_ = 0;  // partitions, after the last refresh
   Nanos pause_{0};             // before the next refresh, if there are any
   metastore::Selection used_{[](const Topic&, const Assignment& a) { return a.used; }};

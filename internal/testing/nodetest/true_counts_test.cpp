@@ -232,7 +232,7 @@ TEST_F(TrueCounts, MessagesOfADelayChildThatAreNotDue_AreShownAsInItsParent) {
 class RandomCounts : public TrueCounts, public ::testing::WithParamInterface<int> {
  protected:
   void work(sim::Rng& random) {
-    const std::uint64_t step = random.below(7);
+    const std::uint64_t step = random.below(9);
     if (step == 0) accept(parent, static_cast<int>(random.range(1, 4)));
     if (step == 1) delayed_.push_back(accept(parent, 1, delayed_by(24h)));
     if (step == 2) std::ranges::move(take(parent, 2, 10h), std::back_inserter(held_));
@@ -241,10 +241,18 @@ class RandomCounts : public TrueCounts, public ::testing::WithParamInterface<int
       change(delayed_.back(), delays.at(random.below(3)));
       delayed_.pop_back();
     }
-    if (step < 4 || held_.empty()) return;
-    const std::array<Settlement, 3> ends{SettleMode::ack, SettleMode::nack, {SettleMode::nack, 5h}};
-    EXPECT_TRUE(settle(parent, held_.back(), ends.at(step - 4)));
+    if (step == 4) accept(parent, 1, delayed_by(5s));
+    if (step < 5 || held_.empty()) return;
+    const std::array<Settlement, 4> ends{
+        SettleMode::ack, SettleMode::nack, {SettleMode::nack, 5s}, {SettleMode::nack, 5h}};
+    EXPECT_TRUE(settle(parent, held_.back(), ends.at(step - 5)));
     held_.pop_back();
+  }
+  // Returns when the oldest ready message became ready, if there is one.
+  std::optional<Nanos> since_when_ready() {
+    const messages::TopicBacklog found = once_complete();
+    if (found.ready() == 0) return std::nullopt;
+    return c.sim.now() - std::chrono::milliseconds(found.ready_age_ms);
   }
   void disturb(sim::Rng& random) {
     const int owner = owner_of(c, parent);
@@ -270,13 +278,17 @@ TEST_P(RandomCounts, AfterAnyWorkAndAnyDisturbance_EqualThoseOfTheOpenPartition)
   for (int round = 0; round < 4; ++round) {
     SCOPED_TRACE(cat("seed ", seed, ", round ", round));
     for (std::uint64_t steps = random.below(12); steps > 0; --steps) work(random);
-    c.sim.run_for(4s);  // a crash may lose the last second
+    c.sim.run_for(15s);  // the short waits end, and the ages are stored and read
     const ConsumerProgress open = progress(parent);
     const States expected{open.backlog - open.in_flight - open.delayed, open.in_flight,
                           open.delayed};
+    const std::optional<Nanos> ready_since = since_when_ready();
     seen->clear();
     disturb(random);
     ASSERT_EQ(states_of(once_complete()), expected);
+    const std::optional<Nanos> afterwards = since_when_ready();
+    ASSERT_EQ(afterwards.has_value(), ready_since.has_value());
+    if (ready_since) ASSERT_LT(std::chrono::abs(*afterwards - *ready_since), 3s);
     ASSERT_THAT(*seen, Each(expected));
     // The first call may use a connection from before a power cut.
     (void)c.on(1, c.broker(1).partial_partition_stats("orders", {}));
