@@ -193,6 +193,19 @@ TEST_F(TrueCounts, RetryThatIsDue_KeepsItsAgeThroughEveryChange) {
   });
 }
 
+TEST_F(TrueCounts, RescheduledToNow_KeepsItsAgeThroughEveryChange) {
+  begin_counting(3);
+  const MessagePtr reminder = accept(parent, 1, delayed_by(24h));
+  c.sim.run_for(20s);
+  change(reminder, 0ms);
+  const Nanos due = c.sim.now();
+  c.sim.run_for(60s);
+  through_every_change([&] {
+    const std::chrono::milliseconds age(once_complete().oldest_age_ms);
+    EXPECT_LT(std::chrono::abs(c.sim.now() - due - age), 2s) << age.count();
+  });
+}
+
 TEST_F(TrueCounts, HolderReturnsSomeTimeAfterTheNode_CountingHasNotEndedItsLease) {
   begin_counting(1);
   produce(1);
@@ -231,11 +244,28 @@ TEST_F(TrueCounts, MessagesOfADelayChildThatAreNotDue_AreShownAsInItsParent) {
 // --gtest_random_seed=N selects other seeds.
 class RandomCounts : public TrueCounts, public ::testing::WithParamInterface<int> {
  protected:
+  // A call fails if it uses a connection from before a power cut.
+  static auto repeated(auto call) {
+    for (int i = 0; i < 10; ++i) {
+      if (auto result = call()) return result;
+    }
+    return call();
+  }
+  void lease_two() {
+    const api::ConsumeRequest request{.topic = "orders",
+                                      .incarnation = parent.incarnation,
+                                      .partition = {},
+                                      .max = 2,
+                                      .visibility = 10h};
+    c.sim.run_for(300ms);
+    auto got = repeated([&] { return c.on(1, c.broker(1).consume(request)); }).value();
+    std::ranges::move(got, std::back_inserter(held_));
+  }
   void work(sim::Rng& random) {
     const std::uint64_t step = random.below(9);
     if (step == 0) accept(parent, static_cast<int>(random.range(1, 4)));
     if (step == 1) delayed_.push_back(accept(parent, 1, delayed_by(24h)));
-    if (step == 2) std::ranges::move(take(parent, 2, 10h), std::back_inserter(held_));
+    if (step == 2) lease_two();
     if (step == 3 && !delayed_.empty()) {
       const std::array<std::optional<std::chrono::milliseconds>, 3> delays{std::nullopt, 0ms, 5h};
       change(delayed_.back(), delays.at(random.below(3)));
@@ -245,7 +275,7 @@ class RandomCounts : public TrueCounts, public ::testing::WithParamInterface<int
     if (step < 5 || held_.empty()) return;
     const std::array<Settlement, 4> ends{
         SettleMode::ack, SettleMode::nack, {SettleMode::nack, 5s}, {SettleMode::nack, 5h}};
-    EXPECT_TRUE(settle(parent, held_.back(), ends.at(step - 5)));
+    EXPECT_TRUE(repeated([&] { return settle(parent, held_.back(), ends.at(step - 5)); }));
     held_.pop_back();
   }
   // Returns when the oldest ready message became ready, if there is one.
@@ -253,6 +283,10 @@ class RandomCounts : public TrueCounts, public ::testing::WithParamInterface<int
     const messages::TopicBacklog found = once_complete();
     if (found.ready() == 0) return std::nullopt;
     return c.sim.now() - std::chrono::milliseconds(found.ready_age_ms);
+  }
+  ConsumerProgress counts_at_owner() {
+    const auto ask = [&] { return c.on(1, c.broker(1).partition_stats("orders", PartitionId(0))); };
+    return repeated(ask).value().at(0).consumers.value();
   }
   void disturb(sim::Rng& random) {
     const int owner = owner_of(c, parent);
@@ -279,7 +313,7 @@ TEST_P(RandomCounts, AfterAnyWorkAndAnyDisturbance_EqualThoseOfTheOpenPartition)
     SCOPED_TRACE(cat("seed ", seed, ", round ", round));
     for (std::uint64_t steps = random.below(12); steps > 0; --steps) work(random);
     c.sim.run_for(15s);  // the short waits end, and the ages are stored and read
-    const ConsumerProgress open = progress(parent);
+    const ConsumerProgress open = counts_at_owner();
     const States expected{open.backlog - open.in_flight - open.delayed, open.in_flight,
                           open.delayed};
     const std::optional<Nanos> ready_since = since_when_ready();
@@ -290,9 +324,7 @@ TEST_P(RandomCounts, AfterAnyWorkAndAnyDisturbance_EqualThoseOfTheOpenPartition)
     ASSERT_EQ(afterwards.has_value(), ready_since.has_value());
     if (ready_since) ASSERT_LT(std::chrono::abs(*afterwards - *ready_since), 3s);
     ASSERT_THAT(*seen, Each(expected));
-    // The first call may use a connection from before a power cut.
-    (void)c.on(1, c.broker(1).partial_partition_stats("orders", {}));
-    ASSERT_EQ(progress(parent), open);
+    ASSERT_EQ(counts_at_owner(), open);
   }
 }
 
