@@ -31,7 +31,7 @@ std::optional<QueueCounts> KnownCounts::count(const metastore::TopicRow& queue,
   }
   if (all_reported) known.all_reported_at = now;
   const bool is_recent = known.all_reported_at && now - *known.all_reported_at < kEmptyFor;
-  return is_recent || total != QueueCounts() ? std::optional(total) : std::nullopt;
+  return is_recent || total.visible > 0 ? std::optional(total) : std::nullopt;
 }
 
 void KnownCounts::note_send(Incarnation queue) {

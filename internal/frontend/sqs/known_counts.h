@@ -21,15 +21,17 @@ struct QueueCounts {
 
 class KnownCounts {
  public:
-  // How long a queue that was empty is taken to be so while a partition does not report.
+  // How long a queue that had no visible message is taken to have none while a partition does not
+  // report.
   static constexpr Nanos kEmptyFor = std::chrono::minutes(1);
 
   // Adds up the queue's partitions. One that has no complete counts in `stats` contributes its last
-  // ones, or else what it has reported. Returns nullopt if the queue would look empty, unless all
+  // ones, or else what it has reported. Returns nullopt if no message would be visible, unless all
   // its partitions have reported within kEmptyFor and since the last note_send().
   std::optional<QueueCounts> count(const metastore::TopicRow& queue,
                                    const std::vector<broker::PartitionStat>& stats, Nanos now);
   void note_send(Incarnation queue);
+  void note_purge(Incarnation queue) { queues_.erase(queue); }
   // Drops the entries of deleted queues, once there may be many.
   void forget_deleted(const metastore::State& state);
 

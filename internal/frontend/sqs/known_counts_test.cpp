@@ -42,6 +42,16 @@ TEST(KnownCounts, PartitionThatWasNeverKnown_DoesNotMakeTheQueueLookEmpty) {
   EXPECT_EQ(known.count(counted_queue(), {reported(1, ConsumerProgress())}, kNow), std::nullopt);
   EXPECT_EQ(known.count(counted_queue(), {reported(1, ConsumerProgress{.backlog = 2})}, kNow),
             (QueueCounts{2, 0, 0}));
+  const ConsumerProgress running{.backlog = 1, .in_flight = 1};
+  EXPECT_EQ(known.count(counted_queue(), {reported(1, running)}, kNow), std::nullopt);
+}
+
+TEST(KnownCounts, AfterAPurge_TheEarlierCountsAreNotRepeated) {
+  KnownCounts known;
+  const ConsumerProgress waiting{.backlog = 20};
+  ASSERT_TRUE(known.count(counted_queue(), {reported(0, waiting), reported(1, waiting)}, kNow));
+  known.note_purge(counted_queue().topic.incarnation);
+  EXPECT_EQ(known.count(counted_queue(), {}, kNow), std::nullopt);
 }
 
 TEST(KnownCounts, PartitionOfAnEmptyQueueIsSilent_ZeroStandsOnlyBrieflyAndUntilASend) {

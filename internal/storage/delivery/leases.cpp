@@ -297,7 +297,8 @@ RescheduleStatus LeaseTable::reschedule(Nanos now, Offset offset, Nanos due) {
   if (exhausted_.contains(offset)) return RescheduleStatus::exhausted;
   if (leases_.contains(offset)) return RescheduleStatus::leased;
   if (!may_reschedule(offset, due > now && !is_waiting(offset))) return RescheduleStatus::too_many;
-  if (due <= now && is_waiting(offset)) ended_waits_[offset] = now;
+  if (due <= now && (is_waiting(offset) || !ended_waits_.contains(offset)))
+    ended_waits_[offset] = now;
   const std::uint32_t deliveries = stored_deliveries(offset);
   withdraw({offset, offset.next()});
   put_back(offset, deliveries, due > now ? std::optional(due) : std::nullopt);

@@ -44,8 +44,7 @@ bool LeaseTable::restore(Nanos now, const DeliveryHistory& history, bool first_d
 
 void LeaseTable::date_ended_waits(Nanos now, std::vector<DeliveryCount>& counts) const {
   for (DeliveryCount& count : counts) {
-    const bool may_have_waited = count.wait_ms == kEndedWaitMs || count.rescheduled;
-    const auto ended = may_have_waited ? ended_waits_.find(count.offset) : ended_waits_.end();
+    const auto ended = ended_waits_.find(count.offset);
     if (ended == ended_waits_.end() || retry_of(count.offset).value_or(RetryIndex::Entry()).due)
       continue;
     const auto ago =

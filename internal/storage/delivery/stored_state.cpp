@@ -1,7 +1,6 @@
 #include "internal/storage/delivery/stored_state.h"
 
 #include <algorithm>
-#include <span>
 #include <utility>
 
 #include "internal/storage/delivery/consumer_files.h"
@@ -67,15 +66,9 @@ void merge_waits(LoadedHistory& history, LeaseState& leases, const ClockSetback&
                  UnixMillis now) {
   const bool converted = convert_dates(history, leases, setback, now);
   add_due_times(history.history, history.written_at, leases.dues, now);
-  const std::size_t dated_by_history = history.ended_ms_ago.size();
   for (const StoredDue& due : leases.dues) {
     const DeliveryCount* merged = find_count(history.history, due.count.offset);
     if (merged == nullptr || merged->wait_ms > 0 || is_outdated(due, *merged)) continue;
-    // A wait that was over when the journal was written has only the date of that write.
-    if (due.count.wait_ms == 0 &&
-        std::ranges::binary_search(std::span(history.ended_ms_ago).first(dated_by_history),
-                                   due.count.offset, {}, &std::pair<Offset, std::uint64_t>::first))
-      continue;
     const std::uint64_t passed_ms = millis_between(due.since, now);
     history.ended_ms_ago.emplace_back(due.count.offset,
                                       passed_ms - std::min(passed_ms, due.count.wait_ms));

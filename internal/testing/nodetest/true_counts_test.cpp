@@ -206,6 +206,27 @@ TEST_F(TrueCounts, RescheduledToNow_KeepsItsAgeThroughEveryChange) {
   });
 }
 
+TEST_F(TrueCounts, BackoffIsCutShortBeforeACrash_TheAgeCountsFromThen) {
+  begin_counting(1);
+  const MessagePtr job = accept(parent, 1);
+  ASSERT_TRUE(settle(parent, take(parent).at(0), {SettleMode::nack, 40s}));
+  c.sim.run_for(4s);
+  change(job, 0ms);
+  c.sim.run_for(42s);
+  restart(1, false);
+  EXPECT_NEAR(static_cast<double>(once_complete().ready_age_ms), 42'000, 2'000);
+}
+
+TEST_F(TrueCounts, RetryThatIsRunning_KeepsItsAgeThroughARestart) {
+  begin_counting(1);
+  produce(1);
+  ASSERT_TRUE(settle(parent, take(parent).at(0), {SettleMode::nack, 30s}));
+  c.sim.run_for(40s);
+  ASSERT_EQ(take(parent, 1, 1h).size(), 1U);
+  restart(1, true);
+  EXPECT_NEAR(static_cast<double>(once_complete().oldest_age_ms), 10'500, 2'000);
+}
+
 TEST_F(TrueCounts, HolderReturnsSomeTimeAfterTheNode_CountingHasNotEndedItsLease) {
   begin_counting(1);
   produce(1);

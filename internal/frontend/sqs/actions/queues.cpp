@@ -271,6 +271,7 @@ Task<Reply> purge_queue(Call& call) {
   const messages::PurgeRequest request{.forgets_ids = call.context.broker.view()->feature_level >=
                                                       kWindowMarksFeatureLevel};
   NARAD_CO_TRY(co_await call.context.options.queues->purge(call.queue, request));
+  call.shared.counts.note_purge(call.topic().incarnation);
   co_return empty_reply();
 }
 

@@ -145,8 +145,11 @@ StoredDue StoredLeases::describe_due(Offset offset) const {
   RetryIndex::Entry entry = table_.retry_of(offset).value_or(RetryIndex::Entry());
   if (const auto held = table_.held(offset)) entry.deliveries = held->lease.deliveries - 1;
   const std::uint64_t wait_ms = entry.due ? whole_millis(*entry.due - state_.now()) : 0;
+  // A wait that is over is dated by its end, from which the record's age counts.
+  std::vector<DeliveryCount> ended{{.offset = offset}};
+  table_.date_ended_waits(state_.now(), ended);
   return {{offset, entry.deliveries, wait_ms, true, table_.uncounted(offset)},
-          state_.env.clock.wall_millis()};
+          state_.env.clock.wall_millis().plus(-static_cast<std::int64_t>(ended[0].ready_ms))};
 }
 
 LeaseState StoredLeases::describe() {
