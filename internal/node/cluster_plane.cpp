@@ -125,15 +125,18 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
       std::make_unique<placement::Operations>(env_, std::move(parts), operations_options(config_));
 }
 
+void ClusterPlane::shrink_with(placement::Balancer::Shrink shrink) {
+  balancer_->shrink_with(std::move(shrink));
+}
+
 Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNotifier& notifier,
                                   moves::host::MoveHandlers moves) {
   NARAD_ASSERT(metastore_ != nullptr);
   membership_->add_routes(server_);
   operations_->add_routes(server_);
-  const placement::AskSize ask =
-      broker::sizes_at_owners(env_, data_.identity().node_id, local, owners_);
-  balancer_->ask_sizes(ask);
-  operations_->ask_sizes(ask);
+  ask_size_ = broker::sizes_at_owners(env_, data_.identity().node_id, local, owners_);
+  balancer_->ask_sizes(ask_size_);
+  operations_->ask_sizes(ask_size_);
   broker::add_broker_routes(server_, local, notifier);
   moves::host::add_move_routes(server_, std::move(moves));
   peer::RaftLane::add_route(server_, [this](raft::Message m, const std::string& from) {

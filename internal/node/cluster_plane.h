@@ -32,6 +32,7 @@
 #include "internal/operations/monitor/call_metrics.h"
 #include "internal/placement/balancer/operations.h"
 #include "internal/placement/moves/host/move_routes.h"
+#include "internal/placement/planner/capacity.h"
 #include "internal/storage/datadir/data_dir.h"
 
 namespace narad::node {
@@ -65,6 +66,10 @@ class ClusterPlane final : public raftnode::Transport,
   void report_outlived(std::function<RaftIndex()> outlived) { outlived_ = std::move(outlived); }
   metastore::Forwarder& forwarder() { return forwarder_; }
   broker::RemoteOwners& owners() { return owners_; }
+  // REQUIRES: listen() was called.
+  const placement::AskSize& ask_size() const { return ask_size_; }
+  // See placement::Balancer::shrink_with().
+  void shrink_with(std::function<Task<bool>(std::vector<TopicPartition>)> shrink);
 
   // The peer server, for parts that add routes of their own before listen().
   peer::Server& server() { return server_; }
@@ -124,9 +129,10 @@ class ClusterPlane final : public raftnode::Transport,
   peer::RaftLane raft_lane_;
   cluster::ProposalForwarder forwarder_;
   broker::RemoteOwners owners_;
-  std::unique_ptr<cluster::Membership> membership_;    // from attach() on
-  std::unique_ptr<links::LinkWatch> links_;            // likewise
-  placement::Balancer* balancer_ = nullptr;            // likewise; owned by `membership_`
+  std::unique_ptr<cluster::Membership> membership_;  // from attach() on
+  std::unique_ptr<links::LinkWatch> links_;          // likewise
+  placement::Balancer* balancer_ = nullptr;          // likewise; owned by `membership_`
+  placement::AskSize ask_size_;
   std::unique_ptr<placement::Operations> operations_;  // likewise
 };
 

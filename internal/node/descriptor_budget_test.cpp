@@ -20,20 +20,40 @@ TEST(DescriptorBudget, ConnectionsAndPartitions_NeverExceedTheLimitTogether) {
   }
 }
 
-std::uint64_t budget_mib(std::uint64_t limit_mib) {
+NodeOptions fitted(std::uint64_t limit_mib, const Config& config = {}) {
   NodeOptions o;
-  fit_to_memory(o, limit_mib << 20U);
+  fit_to_memory(config, o, limit_mib << 20U);
+  return o;
+}
+
+std::uint64_t budget_mib(std::uint64_t limit_mib, const Config& config = {}) {
+  const NodeOptions o = fitted(limit_mib, config);
+  const std::uint64_t for_tiering = o.store_cache_bytes_max + o.uploads_max * o.log.segment_bytes;
   return (o.cache_bytes + 2 * o.read_ahead_bytes + o.ingress.memory_bytes_max +
-          o.dispatch.plan.loaded_bytes_max + o.request_body_bytes + o.response_bytes +
-          o.peer_body_bytes + api_options(Config(), o).decompressed_bytes_max) >>
+          o.dispatch.plan.loaded_bytes_max + body_budget(config, o) + o.response_bytes +
+          o.peer_body_bytes + api_options(config, o).decompressed_bytes_max + o.ordering_bytes_max +
+          o.fair_bytes_max + o.mirror_queue_bytes + o.schema_cache_bytes + o.reason_bytes +
+          (config.tiering.store.empty() ? 0 : for_tiering)) >>
          20U;
 }
 
-TEST(MemoryBudgets, UnderALimit_TakeHalfOfItBetweenTheirMinimumAndTheirDefault) {
-  EXPECT_EQ(budget_mib(65'536), 1664U);
-  EXPECT_NEAR(static_cast<double>(budget_mib(1024)), 511.5, 0.5);
-  EXPECT_EQ(budget_mib(100), 276U);
-  EXPECT_EQ(budget_mib(0), 276U);
+TEST(MemoryBudgets, UnderALimit_TakeThreeQuartersOfItBetweenTheirMinimumAndTheirDefault) {
+  EXPECT_EQ(budget_mib(65'536), 2752U);
+  EXPECT_NEAR(static_cast<double>(budget_mib(1024)), 767.5, 0.5);
+  EXPECT_EQ(budget_mib(0), 236U);
+}
+
+TEST(MemoryBudgets, SmallestNodeWithTiering_FitsAndUploadsOneSegmentAtATime) {
+  Config config;
+  config.tiering.store = "s3://bucket";
+  EXPECT_LE(budget_mib(512, config), 384U);
+  EXPECT_EQ(fitted(512, config).uploads_max, 1U);
+  EXPECT_EQ(fitted(65'536, config).uploads_max, config.tiering.max_uploads);
+}
+
+TEST(MemoryBudgets, IdsAndKeys_GetTheirSharesBeforeTheCaches) {
+  EXPECT_EQ(fitted(1024).ordering_bytes_max, 256U << 20U);
+  EXPECT_EQ(fitted(1024).fair_bytes_max, 128U << 20U);
 }
 
 }  // namespace

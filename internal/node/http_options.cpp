@@ -12,18 +12,10 @@
 
 namespace narad::node {
 
-namespace {
-
-// Three batches of the largest size always fit at once (see pkg/http/server.h).
-std::size_t body_budget(const Config& config, const NodeOptions& node) {
-  return std::max<std::size_t>(node.request_body_bytes, 4 * config.http.max_batch_bytes);
-}
-
-}  // namespace
-
 api::Options api_options(const Config& config, const NodeOptions& node) {
   api::Options options;
   options.response_bytes_max = node.response_bytes;
+  options.schema_cache_bytes = node.schema_cache_bytes;
   options.has_store = !config.tiering.store.empty();
   options.decompressed_bytes_max = body_budget(config, node);
   options.default_partitions = config.topic.default_partitions;

@@ -81,6 +81,7 @@ std::shared_ptr<CommitGate> MoveParts::gate(const TopicPartition& id, const Assi
 void MoveParts::attach(storage::Partitions& partitions, std::function<bool()> clock_trusted,
                        std::function<storage::TrustedClock::Misdated()> misdated,
                        moves::StoreCheck in_store) {
+  partitions_ = &partitions;
   parts_->source_partitions = std::make_unique<moves::host::SourcePartitions>(
       env_, partitions, source_metastore_ ? *source_metastore_ : metastore_);
   parts_->source_partitions->set_misdated_source(std::move(misdated));
@@ -162,8 +163,12 @@ void MoveParts::start(std::function<std::uint64_t()> accepted) {
       [this, accepted = std::move(accepted)] { return accepted() + source_->stats().commits; });
   tasks_.spawn("sweep of moves", sweep_loop_.run(*parts_->sweep, *parts_->runner));
   tasks_.spawn("room on disks",
-               moves::host::capacity_loop(env_, config_, data_, *parts_->runner, capacity_));
+               moves::host::capacity_loop(env_, config_, *partitions_, *parts_->runner, capacity_));
   parts_->runner->start();
+}
+
+void MoveParts::make_room_with(moves::RoomMaker maker) {
+  if (parts_->runner != nullptr) parts_->runner->make_room_with(std::move(maker));
 }
 
 void MoveParts::on_commit(Nanos took) {

@@ -50,6 +50,8 @@ class MoveParts {
   // client writes, measured by local commits and by `accepted`, a growing count of accepted
   // records. REQUIRES: attach() was called.
   void start(std::function<std::uint64_t()> accepted);
+  // REQUIRES: attach() was called.
+  void make_room_with(moves::RoomMaker maker);
   // Records how long a sync of the ingress WAL or of a partition took. Moves are paced by this.
   void on_commit(Nanos took);
   Task<void> stop_working();
@@ -89,7 +91,8 @@ class MoveParts {
   std::unique_ptr<metastore::Proposer> runner_metastore_;
   std::unique_ptr<moves::Source> source_;
   std::unique_ptr<Parts> parts_;
-  wire::MemberCapacity capacity_;  // of this node's disks, as last measured
+  wire::MemberCapacity capacity_;                    // of this node's disks, as last measured
+  const storage::Partitions* partitions_ = nullptr;  // set by attach()
   moves::host::SweepLoop sweep_loop_;
   TaskGroup tasks_;
 };

@@ -270,6 +270,7 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.read_ahead_bytes = options.read_ahead_bytes;
   partition_options.max_disk_percent = config.moves.max_disk_percent;
   partition_options.cache_bytes = options.cache_bytes;
+  partition_options.reason_bytes = options.reason_bytes;
   partition_options.ordering_bytes =
       std::min(config.storage.ordering_memory_bytes, options.ordering_bytes_max);
   partition_options.fair_bytes = std::min(config.storage.fair_memory_bytes, options.fair_bytes_max);
@@ -296,10 +297,11 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
     monitor->tracker().closed(partition);
     tiering->files_changed(partition.id);
   };
-  partition_options.timed = [this](const TopicPartition& id, DiskWork work, Nanos took) {
+  partition_options.timed = [this](const TopicPartition& id, DiskWork work, Nanos took,
+                                   std::uint64_t bytes) {
     publisher.timed(id, work, took);
     if (work == DiskWork::sync) moves->on_commit(took);
-    if (work == DiskWork::sync && stalls) stalls->on_committed(id);
+    if (work == DiskWork::sync && stalls) stalls->on_log_written(id, took, bytes);
   };
   partition_options.retained = [this](const auto&... what) { monitor->retained(what...); };
   partition_options.retention_failed = [this](const auto& id) { monitor->retention_failed(id); };
@@ -417,6 +419,10 @@ void Node::Impl::open_freeing() {
   freer = std::make_unique<freeing::Freer>(env, uses);
   relief = std::make_unique<freeing::Relief>(env, uses, *freer);
   if (plane) relief->add_route(plane->server());
+  const auto shrink = std::bind_front(&freeing::Relief::shrink, relief.get());
+  if (plane) plane->shrink_with(shrink);
+  moves->make_room_with({std::bind_front(&freeing::Relief::make_room_on, relief.get()), shrink});
+  usage->ask_about_freeing(std::bind_front(&freeing::Relief::freeable_in, relief.get()));
   monitor->tracker().ask_about_freeing([this](const TopicPartition& id, const auto& figures) {
     const freeing::SegmentSizes sizes(figures.divided, freer->measures(id));
     return backlog::BacklogTracker::Freeing{freer->held(id), freer->kept_bytes(id),
@@ -443,13 +449,19 @@ void Node::Impl::open_queues() {
 }
 
 void Node::Impl::open_replication() {
-  const replication::Options how{config.replication.failover_after,
-                                 config.moves.max_bytes_per_second,
-                                 config.replication.return_after,
-                                 clock.get(),
-                                 [this](const TopicPartition& id) { moves->sweep_old_copy(id); },
-                                 [this] { return stalled(); },
-                                 options.reserve};
+  replication::Options how{config.replication.failover_after,
+                           config.moves.max_bytes_per_second,
+                           config.replication.return_after,
+                           clock.get(),
+                           [this](const TopicPartition& id) { moves->sweep_old_copy(id); },
+                           [this] { return stalled(); },
+                           options.reserve};
+  how.make_room = [this](TopicPartition id) {
+    return relief->make_room_for(std::move(id), plane->ask_size(), config.moves.max_disk_percent);
+  };
+  how.timed = [this](const TopicPartition& id, Nanos took, std::uint64_t bytes) {
+    if (stalls) stalls->on_log_written(id, took, bytes);
+  };
   if (options.wrap_replica_metastore)
     wrapped_metastore = options.wrap_replica_metastore(*metastore);
   metastore::Proposer& proposer = wrapped_metastore ? *wrapped_metastore : *metastore;
@@ -473,9 +485,9 @@ Task<Result<void>> Node::Impl::open_ingress() {
   ingress::Options ingress_options = options.ingress;
   ingress_options.directory = data->ingress_path();
   ingress_options.max_backlog_bytes = config.ingress.max_backlog_bytes;
-  ingress_options.timed = [this](Nanos took) {
+  ingress_options.timed = [this](Nanos took, std::uint64_t bytes) {
     publisher.wal_written(took);
-    if (stalls) stalls->on_wal_written();
+    if (stalls) stalls->on_wal_written(took, bytes);
     moves->on_commit(took);
   };
   ingress_options.disk_stalled = [this] { return stalled(); };
@@ -487,6 +499,7 @@ Task<Result<void>> Node::Impl::open_ingress() {
   if (plane) {
     mirror::StoreOptions store{join_path(data->root(), datadir::kMirrorName),
                                config.replication.mirror_max_bytes};
+    store.waiting_bytes_max = options.mirror_queue_bytes;
     mirrors = std::make_unique<mirror::Service>(
         env, node_id(), std::move(store),
         mirror::Service::Uses{*metastore, plane->caller(), registry});
@@ -546,8 +559,9 @@ Task<void> Node::Impl::start_upkeep() {
                                    }};
   if (plane) plane->report_disk_faults([this] { return partitions->health().faults(); });
   upkeep = std::make_unique<storage::DiskUpkeep>(env, std::move(parts));
-  stalls = std::make_unique<storage::StallWatch>(env, *partitions, *metastore,
-                                                 [this] { upkeep->report_faults(); });
+  stalls = std::make_unique<storage::StallWatch>(
+      env, *partitions, *metastore, [this] { upkeep->report_faults(); },
+      std::bind_front(&monitor::NodeMetrics::slow_disk, &publisher));
   if (plane) plane->membership().failover().wait_while([this] { return stalls->has_just_ended(); });
   return upkeep->start();
 }
@@ -572,9 +586,12 @@ moves::host::MoveHandlers Node::Impl::move_handlers() {
 
 void Node::Impl::open_admin() {
   if (!plane) {
-    placement::SingleNode::Parts parts{
-        *metastore, broker::local_sizes(*local), [this] { return drain->status(); },
-        [this] { return moves->capacity(); }, [this] { return partitions->health().faults(); }};
+    placement::SingleNode::Parts parts{*metastore,
+                                       broker::local_sizes(*local),
+                                       [this] { return drain->status(); },
+                                       [this] { return moves->capacity(); },
+                                       [this] { return partitions->health().faults(); },
+                                       std::bind_front(&freeing::Relief::shrink, relief.get())};
     const placement::SingleNode::Options how{config.timing.heartbeat, balancer_options(config),
                                              operations_options(config)};
     alone = std::make_unique<placement::SingleNode>(env, node_id(), std::move(parts), how);

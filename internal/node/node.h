@@ -59,12 +59,18 @@ struct NodeOptions {
   ingress::Options ingress;    // directory and backlog limit come from the configuration
   dispatch::Options dispatch;  // retry and grace come from the configuration
   std::size_t cache_bytes = 128u << 20;
-  std::uint64_t read_ahead_bytes = 64u << 20;     // for consumers, and as much again for fan-out
-  std::size_t request_body_bytes = 256u << 20;    // of clients, all connections together
-  std::size_t response_bytes = 256u << 20;        // not yet sent to clients
-  std::size_t peer_body_bytes = 512u << 20;       // of requests from other nodes
-  std::uint64_t ordering_bytes_max = UINT64_MAX;  // limits storage.ordering_memory_bytes
-  std::uint64_t fair_bytes_max = UINT64_MAX;      // limits storage.fair_memory_bytes
+  std::uint64_t read_ahead_bytes = 64u << 20;  // for consumers, and as much again for fan-out
+  // Of clients, all connections together. Unset: 256 MiB, or four batches of the largest size.
+  std::optional<std::size_t> request_body_bytes;
+  std::size_t response_bytes = 256u << 20;           // not yet sent to clients
+  std::size_t peer_body_bytes = 512u << 20;          // of requests from other nodes
+  std::uint64_t ordering_bytes_max = UINT64_MAX;     // limits storage.ordering_memory_bytes
+  std::uint64_t fair_bytes_max = UINT64_MAX;         // limits storage.fair_memory_bytes
+  std::uint64_t store_cache_bytes_max = UINT64_MAX;  // limits tiering.cache_bytes
+  std::uint32_t uploads_max = UINT32_MAX;            // limits tiering.max_uploads
+  std::uint64_t schema_cache_bytes = 128U << 20U;
+  std::uint64_t reason_bytes = 64U << 20U;         // for the reasons of nacks
+  std::uint64_t mirror_queue_bytes = 128U << 20U;  // of other nodes' records that wait for the disk
   security::PasswordKeeper* password_keeper = nullptr;  // must outlive the node
   // Raft log entries between two snapshots. A tenth as many are kept after a snapshot covers them.
   std::uint64_t raft_snapshot_entries = raftnode::Options().snapshot_entries;
@@ -92,9 +98,11 @@ struct NodeOptions {
   Nanos started_at{0};  // mono clock at process start, for narad_boot_duration_seconds
 };
 
-// Shrinks the memory budgets so that together they take at most half of `limit_bytes`. Each has a
-// minimum that the largest request needs.
-void fit_to_memory(NodeOptions& options, std::uint64_t limit_bytes);
+// Shrinks the memory budgets so that together they take at most three quarters of `limit_bytes`.
+// Each has a minimum that the largest request needs.
+void fit_to_memory(const Config& config, NodeOptions& options, std::uint64_t limit_bytes);
+// Returns the budget for the bodies of clients' requests.
+std::size_t body_budget(const Config& config, const NodeOptions& options);
 
 class Node {
  public:

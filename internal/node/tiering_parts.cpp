@@ -1,5 +1,7 @@
 #include "internal/node/tiering_parts.h"
 
+#include <algorithm>
+#include "internal/core/config/defaults.h"
 #include "internal/core/config/store_settings.h"
 #include "pkg/objstore/open.h"
 
@@ -14,9 +16,9 @@ Result<std::unique_ptr<tiering::Service>> open_tiering(Env& env, const Config& c
     NARAD_TRY(store, objstore::open_store(options.store_env != nullptr ? *options.store_env : env,
                                           store_settings(config), &env));
   }
-  const tiering::Options how{given.cache_bytes,
+  const tiering::Options how{std::min(given.cache_bytes, options.store_cache_bytes_max),
                              options.store_chunk_bytes,
-                             given.max_uploads,
+                             std::min(given.max_uploads, options.uploads_max),
                              given.upload_bytes_per_second,
                              given.roll_after,
                              config.timing.tiering_check,
@@ -25,7 +27,8 @@ Result<std::unique_ptr<tiering::Service>> open_tiering(Env& env, const Config& c
                                  ? config.timing.tiering_pulse
                                  : 10 * config.timing.tiering_check,
                              given.read_only,
-                             given.ignored_rules};
+                             given.ignored_rules,
+                             selects_defaults_of(config.defaults, 15)};
   return std::make_unique<tiering::Service>(env, how, std::move(uses), std::move(store));
 }
 

@@ -270,6 +270,16 @@ groups:
             Every write waits for a sync. Check the disk's health and its other load. If moves are running, lower the
             throttle.
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naraddiskslow
+      - alert: NaradMostSyncsSlow
+        expr: narad_disk_slow_seconds >= 30
+        labels:
+          severity: warning
+        annotations:
+          summary: "Most syncs in {{ $labels.path }} on {{ $labels.instance }} take more than 100 ms."
+          description: >-
+            Commits wait for every in-sync replica, so this slows each partition that has a replica there. The node is
+            writing little, so check whether the volume is throttled or failing, and what else uses it.
+          runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradmostsyncsslow
       - alert: NaradPartitionsRefuseCommits
         expr: narad_partitions_latched > 0
         for: 1m

@@ -264,6 +264,16 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: 'ALERTS{alertname="NaradDiskSlow",alertstate="firing",severity="warning",job="narad",instance="n1"}', value: 1}
+  - name: NaradMostSyncsSlow
+    interval: 15s
+    input_series:
+      - {series: 'narad_disk_slow_seconds{job="narad",instance="n1",path="/data/topics"}', values: 0+15x4}
+      - {series: 'narad_disk_slow_seconds{job="narad",instance="n2",path="/data/topics"}', values: 0 10 0 10 0}
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 1m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="NaradMostSyncsSlow",alertstate="firing",severity="warning",job="narad",instance="n1",path="/data/topics"}', value: 1}
   - name: NaradPartitionsRefuseCommits
     interval: 1m
     input_series:

@@ -49,6 +49,26 @@ TEST(Lifecycle, Transition_CountsOnlyIfItArchives) {
   EXPECT_EQ(to("DEEP_ARCHIVE"), "the bucket's lifecycle rule \"r\" will archive it on 2030-01-02");
 }
 
+TEST(Lifecycle, TransitionToAnUnknownClass_IsADoubtUntilItIsAcknowledged) {
+  const auto to = [](std::string_view storage_class) {
+    return with_rule(cat("<Transition><Days>1</Days><StorageClass>", storage_class,
+                         "</StorageClass></Transition>"));
+  };
+  const auto doubt = [](const Lifecycle& lifecycle) {
+    return lifecycle.doubt_of({"key", 1}, UnixMillis(0), {});
+  };
+  EXPECT_FALSE(doubt(to("STANDARD_IA")));
+  EXPECT_FALSE(doubt(to("GLACIER")));
+  EXPECT_TRUE(doubt(to("INTELLIGENT_TIERING")));
+  Lifecycle lifecycle = to("OFFSITE");
+  EXPECT_EQ(expiry_text(lifecycle), "");
+  EXPECT_EQ(doubt(lifecycle).value().text(),
+            "the bucket's lifecycle rule \"r\" will move it on 1970-01-02 to the storage class "
+            "\"OFFSITE\", which is not known to stay readable");
+  lifecycle.ignored = {"OFFSITE"};
+  EXPECT_FALSE(doubt(lifecycle));
+}
+
 TEST(Lifecycle, Announcement_CountsUnlessItsRuleIsHarmlessOrIgnored) {
   Lifecycle lifecycle = with_rule(
       "<NoncurrentVersionExpiration><NoncurrentDays>7</NoncurrentDays></"

@@ -140,16 +140,23 @@ void read_conditions(const XmlElement& parent, LifecycleRule& rule) {
 
 // An action whose time cannot be read counts as due.
 std::optional<LifecycleRule::Action> read_action(const XmlElement& element) {
-  const bool archives =
-      element.name == "Transition" && is_archive_class(element.text_of("StorageClass"));
+  const std::string_view storage_class = element.text_of("StorageClass");
+  const bool moves = element.name == "Transition" && !is_readable_class(storage_class);
   const std::string_view days = element.text_of("Days");
   const std::string_view date = element.text_of("Date");
   // An Expiration without a time only removes delete markers.
   const bool deletes = element.name == "Expiration" && (!days.empty() || !date.empty());
-  if (!archives && !deletes) return std::nullopt;
+  if (!moves && !deletes) return std::nullopt;
   const auto at = parse_rfc3339(date);
-  return LifecycleRule::Action{archives ? Expiry::Kind::archival : Expiry::Kind::deletion,
-                               parse_number<std::uint32_t>(days), at ? at.value() : UnixMillis(0)};
+  LifecycleRule::Action action{Expiry::Kind::deletion, parse_number<std::uint32_t>(days),
+                               at ? at.value() : UnixMillis(0)};
+  if (moves && is_archive_class(storage_class)) {
+    action.kind = Expiry::Kind::archival;
+  } else if (moves) {
+    action.kind = Expiry::Kind::transition;
+    action.storage_class = printable_name(storage_class);
+  }
+  return action;
 }
 
 std::optional<std::string> relative_prefix(std::string_view prefix, std::string_view store_prefix) {

@@ -58,7 +58,10 @@ Outcome read_range_response(ByteRange wanted, http::ClientResponse& response) {
 std::vector<Expiry> announced_in(const http::ClientResponse& response) {
   std::vector<Expiry> announced;
   const std::string_view storage_class = response.headers.get("x-amz-storage-class").value_or("");
-  if (is_archive_class(storage_class)) announced.push_back(archived_as(storage_class));
+  if (!is_readable_class(storage_class)) {
+    announced.push_back(archived_as(storage_class));
+    if (!is_archive_class(storage_class)) announced.back().kind = Expiry::Kind::transitioned;
+  }
   if (const auto tier = response.headers.get("x-amz-archive-status"))
     announced.push_back(archived_as(*tier));
   const std::string_view expiration = response.headers.get("x-amz-expiration").value_or("");

@@ -32,6 +32,11 @@ struct Head {
   bool is_archived() const {
     return std::ranges::count(announced, Expiry::Kind::archived, &Expiry::kind) > 0;
   }
+  // `bytes` may then be the size of a stub that stands for the object until it is restored.
+  bool may_be_archived() const {
+    return is_archived() ||
+           std::ranges::count(announced, Expiry::Kind::transitioned, &Expiry::kind) > 0;
+  }
 };
 
 class Store {

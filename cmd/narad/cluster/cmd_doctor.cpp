@@ -141,6 +141,8 @@ CommandSpec doctor_command() {
               "- store_object_lost: a read has found an object missing or damaged.\n"
               "- store_fork: the object store has another history of a partition.\n"
               "- store_expiry_rule: a lifecycle rule of the bucket deletes or archives objects.\n"
+              "- no_room: partitions cannot move or get a new replica for lack of space.\n"
+              "- store_class: objects go to a storage class that is not known to stay readable.\n"
               "- expiring_messages: an unacked message has used 80 % of its retention.\n"
               "- overdue_messages: unacked messages were past their retention at the upgrade to "
               "0.13.0.\n"

@@ -124,6 +124,12 @@ Task<int> probe_store(objstore::Store& store, Env& env, const Config::Tiering& t
                  ". Remove the rule, because an object may be the only copy of its messages. If it "
                  "only expires old versions, name it in tiering.ignored_rules"));
   }
+  if (const auto doubt = lifecycle.doubt_of(full_segment, env.clock.wall_millis(), announced)) {
+    complain(terminal,
+             cat("warning: tiering.store: the store says of a new object that ", doubt->text(),
+                 ". If objects of that class can be read without a restore, name the class in "
+                 "tiering.ignored_rules. Otherwise remove the rule"));
+  }
   co_return 0;
 }
 

@@ -257,14 +257,14 @@ void warn_of_unknown_variables(LogSink& log, const ConfigInput& input) {
   }
 }
 
-node::NodeOptions options_for_this_host(Env& env) {
+node::NodeOptions options_for_this_host(Env& env, const Config& config) {
   node::NodeOptions options;
   options.release.version = version_text();
   options.default_node_id = host_name();
   options.started_at = env.clock.mono();
-  if (const auto limit = cgroup_memory_limit()) {
-    node::fit_to_memory(options, *limit);
-    NARAD_LOG_INFO(env.log, "memory budgets follow the cgroup's limit", {"limit_bytes", *limit},
+  if (const auto limit = usable_memory()) {
+    node::fit_to_memory(config, options, *limit);
+    NARAD_LOG_INFO(env.log, "memory budgets follow the usable memory", {"limit_bytes", *limit},
                    {"cache_bytes", options.cache_bytes});
   }
   return options;
@@ -307,7 +307,7 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
     NARAD_LOG_WARN(env.log, "this setting is accepted for compatibility and has no effect",
                    {"setting", setting});
   }
-  node::NodeOptions node_options = options_for_this_host(env);
+  node::NodeOptions node_options = options_for_this_host(env, config.value());
   node_options.io_loops = runtime.io_loops();
   node_options.reserve = &reserve;
   node_options.password_keeper = &password_file;

@@ -22,6 +22,8 @@ struct Leadership {
   std::map<std::string, wire::DrainStatus> drains;
   std::map<std::string, wire::MemberCapacity> capacities;
   std::map<std::string, NodeRelease> releases;
+  // By member id: why the last pass found no place for its copies, if that was a lack of room.
+  std::map<std::string, std::string> lacks_of_room;
   MemberClocks clocks;
   // Members with a new Raft replica, whose rows may still list their former disks.
   std::set<std::string> rejoining;

@@ -38,9 +38,11 @@ Result<void> check_defaults(std::string_view release) {
   return Error(Errc::invalid_argument, cat("must be a release up to ", kLatestDefaults));
 }
 
-bool selects_job_defaults(std::string_view release) {
-  return parse_release(release) >= Release(0, 14);
+bool selects_defaults_of(std::string_view release, std::uint32_t minor) {
+  return parse_release(release) >= Release(0, minor);
 }
+
+bool selects_job_defaults(std::string_view release) { return selects_defaults_of(release, 14); }
 
 std::string defaults_of_flag(std::string_view text) {
   return std::string(text == "latest" ? kLatestDefaults : text);

@@ -12,9 +12,10 @@ struct Meaning {
 
 constexpr Meaning kMeanings[] = {
     {"defaults",
-     "The release whose defaults apply, such as 0.14.0. Settings that you give still win. From "
+     "The release whose defaults apply, such as 0.15.0. Settings that you give still win. From "
      "0.14.0, http.contract is 3, new topics get a backoff and free finished work after an hour, "
-     "and ambiguous acks and durations without a unit are refused."},
+     "and ambiguous acks and durations without a unit are refused. From 0.15.0, segments stay on "
+     "the disks while their objects go to a storage class that is not known to stay readable."},
     {"http.addr",
      "Address of the HTTP API, as host:port. Without a host, the node listens on all interfaces."},
     {"http.read_timeout", "Time limit for receiving one request."},
@@ -113,10 +114,10 @@ constexpr Meaning kMeanings[] = {
     {"storage.ordering_memory_bytes",
      "Memory for the partitions that this node owns: three quarters for deduplication ids, at 64 "
      "bytes each, and one quarter for the waiting messages of ordered topics. At most a quarter of "
-     "the cgroup's limit is used. At least 1048576."},
+     "the node's memory is used. At least 1048576."},
     {"storage.fair_memory_bytes",
      "Memory for the keys and the waiting messages of the fair topics' partitions that this node "
-     "owns. Beyond it, those topics become less fair. At most an eighth of the cgroup's limit is "
+     "owns. Beyond it, those topics become less fair. At most an eighth of the node's memory is "
      "used. At least 1048576."},
     {"storage.consumer_offset_commit_interval_ms",
      "The longest time for which an ack may stay unsynced. After a power loss, such messages are "
@@ -197,7 +198,8 @@ constexpr Meaning kMeanings[] = {
      "cluster, such as the rehearsal of a restore."},
     {"tiering.ignored_rules",
      "Ids of the bucket's lifecycle rules, and names of storage classes, that leave objects "
-     "readable although the store says otherwise. Local segments are removed despite them."},
+     "readable although the store says otherwise, or Narad does not know them. Local segments are "
+     "removed despite them."},
     {"tiering.cache_bytes",
      "Memory for records that were fetched from the object store. At least 32 MiB."},
     {"tiering.max_uploads", "How many segments this node uploads at a time. From 1 to 16."},

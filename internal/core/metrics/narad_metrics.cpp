@@ -87,6 +87,10 @@ std::vector<Family> narad_families() {
       "The cluster feature level that this node has applied.");
   add("narad_disk_fault", gauge, "1 for each disk with a fault that keeps new partitions off it.",
       {"path", "fault"});
+  add("narad_disk_slow_seconds", gauge,
+      "For how long most syncs on the volume of this directory have taken more than 100 ms, "
+      "although it was not busy.",
+      {"path"});
   add("narad_disks_missing", gauge,
       "Disks of this node that were missing when it started, or have vanished since.");
   add("narad_topic_bytes", gauge, "Total size of the topic's partitions on this node.", {"topic"});

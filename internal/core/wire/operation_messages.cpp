@@ -10,11 +10,14 @@ constexpr std::size_t kWhyBytesMax = 1024;
 constexpr std::size_t kMemberFactsMax = 4096;
 constexpr std::size_t kStepsMax = 1 << 12;
 
+constexpr std::size_t kLackOfRoomBytesMax = 8192;  // it has a path
+
 void describe(MemberFacts& m, json::Table& t) {
   t("id", m.id);
   t("silent_ms", m.silent_ms);
   t.optional_object("drain", m.drain, describe_drain);
   capacity_field(t, m.capacity);
+  t.optional("lack_of_room", m.lack_of_room, kLackOfRoomBytesMax);
 }
 
 void describe(LeaderFacts& m, json::Table& t) {

@@ -25,6 +25,7 @@ struct MemberFacts {
   std::uint64_t silent_ms = 0;       // heartbeat age, from the leader's election at the earliest
   std::optional<DrainStatus> drain;  // nullopt: no heartbeat in this term
   MemberCapacity capacity = {};
+  std::string lack_of_room = {};  // cluster::Leadership::lacks_of_room
   friend bool operator==(const MemberFacts&, const MemberFacts&) = default;
 };
 

@@ -114,6 +114,9 @@ class FakeBroker final : public Broker, public operations::Admin {
   Task<Result<wire::CopyReport>> work_on_quarantined(std::string,
                                                      wire::CopyRequest request) override;
   Task<std::vector<DrainVerdict>> drains() override { co_return waiting; }
+  Task<std::map<std::string, std::string>> lacks_of_room() override {
+    co_return std::map<std::string, std::string>();
+  }
   Task<Result<DrainVerdict>> drain_verdict(std::string node, bool wal_lost) override;
   Task<DrainOutlook> disk_drain_outlook(std::string, std::string) override {
     co_return DrainOutlook{};

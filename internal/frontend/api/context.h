@@ -42,7 +42,7 @@ struct Context {
   plans::Service* plans = nullptr;  // set before the first request
   HttpMetrics http_metrics;
   Fanout* fanout = nullptr;  // null: the lag of children is unknown
-  schemas::SchemaCache schemas{env};
+  schemas::SchemaCache schemas{env, options.schema_cache_bytes};
   schemas::PayloadValidator validator{env, registry, schemas};
   Turns batch_parsing{env};
   ResponseBudget responses{options.response_bytes_max};

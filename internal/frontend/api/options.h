@@ -40,6 +40,7 @@ struct Options {
   Nanos max_consume_wait = std::chrono::seconds(10);  // 0: kWaitCeiling
   std::uint64_t max_batch_bytes = std::uint64_t{16} << 20;
   std::uint64_t response_bytes_max = std::uint64_t{256} << 20;  // total for all unsent responses
+  std::uint64_t schema_cache_bytes = std::uint64_t{128} << 20;
   std::uint64_t decompressed_bytes_max = std::uint64_t{256} << 20;  // total for all request bodies
   std::vector<std::string> trusted_origins;  // exempt from the checks in browser_guard.h
   bool local_hosts_only = false;             // apply check_host(), for a development broker

@@ -40,6 +40,14 @@ bool can_be_carried(const PeekedRecord& found) {
          found.wait_ms >= kCarriedWaitMsMin;
 }
 
+// Whether a copy would get the commit time and the due time that the record has, so that it depends
+// on no reading of the clock. The arguments are those of carried_attributes().
+bool keeps_its_times(const StoredRecord& record, UnixMillis committed, UnixMillis due) {
+  const std::optional<UnixMillis> own = due_time(record.attributes, committed);
+  return committed == record.commit_time && own &&
+         std::abs(own->value() - due.value()) <= kSameDueTimeMs;
+}
+
 // `committed` is the record's corrected commit time, and `due` the time at which its wait ends.
 MessageAttributes carried_attributes(const StoredRecord& record, UnixMillis committed,
                                      UnixMillis due) {
@@ -106,9 +114,9 @@ Task<Result<LocalBroker::Carried>> LocalBroker::carry(TopicPartition id, Incarna
   const UnixMillis now = env_.clock.wall_millis();
   NARAD_CO_TRY(PeekPage page, co_await (*pin)->delivery->peek({.records_max = kCarriedRecordsMax}));
   NARAD_CO_TRY(check(storage::Purpose::change, *topic, *pin));
-  if (!(*pin)->log->clock_is_trusted() || ((*pin)->role && !(*pin)->log->accepts_commits()))
-    co_return Error(Errc::unavailable,
-                    "the clock is not trusted, or the partition takes no commits");
+  if ((*pin)->role && !(*pin)->log->accepts_commits())
+    co_return Error(Errc::unavailable, "the partition takes no commits");
+  const bool is_trusted = (*pin)->log->clock_is_trusted();
 
   Carried carried;
   CommitBatch batch{
@@ -118,13 +126,13 @@ Task<Result<LocalBroker::Carried>> LocalBroker::carry(TopicPartition id, Incarna
   for (PeekedRecord& found : page.records) {
     StoredRecord& record = found.record;
     if (record.offset >= end) break;
-    if (!can_be_carried(found)) {
+    const UnixMillis committed = (*pin)->log->committed_at(record);
+    const UnixMillis due = now.plus(static_cast<std::int64_t>(found.wait_ms));
+    if (!can_be_carried(found) || !(is_trusted || keeps_its_times(record, committed, due))) {
       carried.obstacle = record.offset;
       break;
     }
-    const MessageAttributes attributes =
-        carried_attributes(record, (*pin)->log->committed_at(record),
-                           now.plus(static_cast<std::int64_t>(found.wait_ms)));
+    const MessageAttributes attributes = carried_attributes(record, committed, due);
     originals.insert({attributes.carried->offset,
                       {record.offset, began + std::chrono::milliseconds(found.wait_ms)}});
     // A copy that has kept its due time was never delivered, and so has no handle.

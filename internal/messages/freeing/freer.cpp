@@ -31,11 +31,13 @@ constexpr int kMeasuredSegmentsOfStep = 4;
 // Limit how often a segment that changes is measured again: 16 MB a second, and 64 MB for the node.
 constexpr Nanos kMeasureRestPerByte = 64ns, kNodeMeasureRestPerByte = 16ns;
 
-// A topic whose settled messages stay as long as its others has work only if space is short.
+// A topic whose settled messages stay as long as its others has work only if space is short. With
+// a deduplication window, it must know the ages of its segments by then.
 bool needs_visits(const Topic& topic) {
   const std::optional<std::int64_t> kept_ms = topic.freed_after_ms();
   return topic.fanout_only ||
-         (kept_ms && (topic.keep_acked != kKeepAckedAsRetention || topic.max_size_bytes > 0));
+         (kept_ms && (topic.keep_acked != kKeepAckedAsRetention || topic.max_size_bytes > 0 ||
+                      topic.ordering.deduplicates()));
 }
 
 bool has_same_children(const metastore::State& a, const metastore::State& b,
@@ -224,6 +226,12 @@ const Measures& Freer::measures(const TopicPartition& id) const {
   return entry != nullptr ? entry->measures : kNone;
 }
 
+const SteadyAges& Freer::ages(const TopicPartition& id) const {
+  static const SteadyAges kNone;
+  const Entry* entry = find_recent(id);
+  return entry != nullptr ? entry->ages : kNone;
+}
+
 // ---- one step ----------------------------------------------------------------------------------
 
 Terms Freer::terms_for(const Topic& topic, const Entry& entry, Offset wanted) const {
@@ -233,7 +241,7 @@ Terms Freer::terms_for(const Topic& topic, const Entry& entry, Offset wanted) co
   terms.sealed_until = env_.clock.wall_millis().plus(-kSealInterval.count());
   terms.wanted = wanted;
   terms.carried_bytes = entry.carried_bytes;
-  return terms;
+  return with_ages(terms, topic, entry.ages, env_.clock.boot());
 }
 
 std::uint64_t Freer::follow_shortages(const Topic& topic, const Assignment& row,
@@ -259,11 +267,17 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
       row->owner_node != uses_.partitions.data().identity().node_id)
     co_return Error(Errc::not_owner, "the partition has another owner");
   const Topic& topic = view->topics.find(id.topic)->topic;
+  if (std::exchange(entry.owned_by_move, row->owned_by_move) != row->owned_by_move) {
+    entry.copies_end = kUnknownEnd;
+    entry.measures.clear();
+    entry.ages = {};
+  }
   Terms terms = terms_for(topic, entry, wanted);
   NARAD_CO_TRY(Survey found, co_await survey(env_, uses_.partitions, view, id, terms));
   terms.room = std::min(found.available, follow_shortages(topic, *row, entry)) / 2;
   terms.spare = found.spare;
   LogFacts& log = found.log;
+  entry.ages.note(log.segments, log.committed, env_.clock.boot());
   // A mark that is not stored is lost when the log closes, and only a check can find it again.
   for (const Offset mark : found.marks) {
     if (!found.owned || !found.owned->log->unmarked().contains(mark)) entry.marks.insert(mark);
@@ -277,17 +291,16 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   const bool changed =
       found.owned && std::exchange(entry.changes_made, found.owned->delivery->changes_made()) !=
                          found.owned->delivery->changes_made();
-  if (changed || entry.obstacle < log.acks.frontier) entry.obstacle.reset();
+  // So may one whose times a doubted clock could not copy.
+  const bool trusted = uses_.clock.trusted();
+  const bool trust_changed = std::exchange(entry.clock_trusted, trusted) != trusted;
+  if (changed || trust_changed || entry.obstacle < log.acks.frontier) entry.obstacle.reset();
   if (entry.obstacle) log.uncarried = std::min(*entry.obstacle, log.uncarried.value_or(log.end()));
 
   const std::pair examined_with(row->changed_at, log.copied_from);
   if (std::exchange(entry.examined_with, examined_with) != examined_with)
     entry.examined = Offset(0);
 
-  if (std::exchange(entry.owned_by_move, row->owned_by_move) != row->owned_by_move) {
-    entry.copies_end = kUnknownEnd;
-    entry.measures.clear();
-  }
   entry.measures.erase(entry.measures.begin(), entry.measures.lower_bound(log.oldest()));
   entry.measure_after.erase(entry.measure_after.begin(),
                             entry.measure_after.lower_bound(log.oldest()));
@@ -352,7 +365,7 @@ Task<bool> Freer::measure(std::vector<seglog::SegmentInfo> segments, Survey& fou
 void Freer::schedule_next_visit(const Visit& visit, const Terms& terms, Entry& entry) const {
   const Nanos now = env_.clock.mono();
   const auto visit_when = [&](UnixMillis written, UnixMillis ripe) {
-    // Without a trusted clock, nothing comes of age.
+    // Without a trusted clock, the dates do not tell when a segment comes of age.
     const std::int64_t wait_ms = ripe == kNoTime ? 0 : written.value() - ripe.value();
     const Nanos least = wait_ms > 0 ? kFreeingTick : kFreeingRetry;
     const std::chrono::milliseconds wait(

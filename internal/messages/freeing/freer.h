@@ -33,6 +33,7 @@ class Freer {
   HeldSpace held(const TopicPartition& id) const;
   std::uint64_t kept_bytes(const TopicPartition& id) const;
   const Measures& measures(const TopicPartition& id) const;
+  const SteadyAges& ages(const TopicPartition& id) const;
 
  private:
   static constexpr Offset kNoFollower{UINT64_MAX};
@@ -72,6 +73,8 @@ class Freer {
     Offset checked_below{0};
     // The marks that visits have found. They stay here when an operator removes their files.
     std::set<Offset> marks = {};
+    SteadyAges ages = {};        // in this period of ownership
+    bool clock_trusted = false;  // at the last visit
     Measures measures = {};
     std::map<Offset, Nanos> measure_after = {};  // for each segment that has been measured
     HeldSpace held = {};

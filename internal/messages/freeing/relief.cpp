@@ -26,6 +26,9 @@ constexpr Nanos kFollowerDelay = 100ms;
 constexpr Nanos kRestAfterRefusal = 5s;
 // A closed replica changes only by retention, or by the passing of its window.
 constexpr Nanos kClosedSurveyLasts = 30s;
+// While no volume is short, a survey only shows what could be freed, and must cost little.
+constexpr Nanos kIdleSurveyPauseMin = 5s, kIdleClosedSurveyLasts = 10min;
+constexpr int kIdleSurveyPauseFactor = 100;
 constexpr Nanos kVolumesListedFor = 1min;
 // The WAL goes on refusing for a moment after there is room.
 constexpr Nanos kWalLag = 2s;
@@ -83,7 +86,11 @@ Task<void> Relief::watch_disks() {
   for (Nanos pause = kReliefTick;;) {
     if (!urgent_) (void)co_await wake_.wait_for(pause);
     const bool urgent = std::exchange(urgent_, false);
-    if (!urgent && !any_topic_frees()) continue;
+    if (!urgent && !any_topic_frees()) {
+      replicas_.clear();
+      publish_freeable({});
+      continue;
+    }
     const Nanos began = env_.clock.mono();
     ++rounds_begun_;
     co_await run_round(urgent);
@@ -103,20 +110,24 @@ Task<std::vector<Relief::Volume>> Relief::measure_volumes() {
     other_volumes_.clear();
     for (const datadir::VolumeSpace& other : others) other_volumes_.push_back(other.path);
   }
-  std::vector<std::string> paths = other_volumes_;
+  std::vector<std::pair<std::string, std::string>> paths;  // with the id of their disk, if any
+  for (const std::string& path : other_volumes_) paths.emplace_back(path, "");
   for (const datadir::Disk& disk : data.disks()) {
-    if (disk.missing.empty()) paths.push_back(join_path(disk.path, datadir::kTopicsName));
+    if (disk.missing.empty())
+      paths.emplace_back(join_path(disk.path, datadir::kTopicsName), disk.id);
   }
   auto measure = [&fs = env_.fs, wal = data.ingress_path(), paths = std::move(paths)] {
     const auto of_wal = fs.stat(wal);
     std::vector<Volume> volumes;
-    for (const std::string& path : paths) {
+    for (const auto& [path, disk] : paths) {
       const auto stat = fs.stat(path);
       const auto space = fs.space(path);
-      if (!stat || !space || std::ranges::count(volumes, stat.value().volume, &Volume::id) > 0)
-        continue;
+      if (!stat || !space) continue;
       const std::uint64_t id = stat.value().volume;
-      volumes.push_back({id, space.value(), of_wal && of_wal.value().volume == id});
+      auto volume = std::ranges::find(volumes, id, &Volume::id);
+      if (volume == volumes.end())
+        volume = volumes.insert(volume, {id, space.value(), of_wal && of_wal.value().volume == id});
+      if (!disk.empty()) volume->disks.push_back(disk);
     }
     return volumes;
   };
@@ -125,21 +136,32 @@ Task<std::vector<Relief::Volume>> Relief::measure_volumes() {
 
 Task<void> Relief::run_round(bool urgent) {
   std::vector<std::pair<Volume, std::uint64_t>> lacking;
-  for (const Volume& volume : co_await measure_volumes()) {
+  const std::map<std::string, std::uint64_t> wanted = std::exchange(wanted_, {});
+  volumes_ = co_await measure_volumes();
+  for (const Volume& volume : volumes_) {
     const auto [total, available] = std::pair(volume.space.total, volume.space.available);
     std::uint64_t bytes = shortfall(total, available);
     // One large write can be refused before the disk counts as short.
     if (bytes == 0 && urgent && volume.has_wal && is_refusing(total, available))
       bytes = shortfall(total, 0) / 2;
+    for (const std::string& disk : volume.disks) {
+      if (const auto at = wanted.find(disk); at != wanted.end() && at->second > available)
+        bytes = std::max(bytes, at->second - available);
+    }
     if (bytes > 0) lacking.emplace_back(volume, bytes);
   }
   finished_ = {};
+  const metastore::ViewPtr view = uses_.metastore.view();
   if (lacking.empty()) {
-    replicas_.clear();
+    const Nanos began = env_.clock.mono();
+    if (began < survey_due_) co_return;
+    co_await survey_replicas(view, kIdleClosedSurveyLasts);
+    publish_freeable(volumes_);
+    survey_due_ =
+        began + std::max(kIdleSurveyPauseMin, kIdleSurveyPauseFactor * (env_.clock.mono() - began));
     co_return;
   }
-  const metastore::ViewPtr view = uses_.metastore.view();
-  co_await survey_replicas(view);
+  co_await survey_replicas(view, kClosedSurveyLasts);
   std::map<std::string, std::vector<wire::FreeRequest>> by_owner;
   for (const auto& [volume, bytes] : lacking) choose_requests(*view, volume, bytes, by_owner);
   ConcurrentTasks calls(env_);
@@ -147,8 +169,9 @@ Task<void> Relief::run_round(bool urgent) {
   co_await calls.run();
   if (!by_owner.empty()) {
     co_await sleep_for(env_, kFollowerDelay);
-    co_await survey_replicas(uses_.metastore.view());
+    co_await survey_replicas(uses_.metastore.view(), kClosedSurveyLasts);
   }
+  publish_freeable(volumes_);
   const auto wal =
       std::ranges::find_if(lacking, [](const auto& item) { return item.first.has_wal; });
   if (wal == lacking.end()) co_return;
@@ -159,35 +182,45 @@ Task<void> Relief::run_round(bool urgent) {
   }
 }
 
-Task<void> Relief::survey_replicas(metastore::ViewPtr view) {
+Task<void> Relief::survey_replicas(metastore::ViewPtr view, Nanos closed_for) {
   std::map<TopicPartition, Replica> known = std::exchange(replicas_, {});
-  local_.for_each(*view, [&](const metastore::TopicRow& topic, PartitionId p, const Assignment&) {
+  local_.for_each(*view, [&](const metastore::TopicRow& topic, PartitionId p,
+                             const Assignment& row) {
     const TopicPartition id{topic.topic.name, p};
     auto old = known.extract(id);
     Replica& replica =
         old ? replicas_.insert(replicas_.end(), std::move(old))->second : replicas_[id];
-    if (std::exchange(replica.topic_changed_at, topic.changed_at) != topic.changed_at)
-      replica.valid_until = replica.rests_until = Nanos(0);
+    if (std::exchange(replica.topic_changed_at, topic.changed_at) != topic.changed_at) {
+      replica.surveyed_at.reset();
+      replica.rests_until = Nanos(0);
+    }
+    if (const std::pair log(row.incarnation, row.reset_id); std::exchange(replica.log, log) != log)
+      replica.ages = {};
   });
   for (auto& [id, replica] : replicas_) {
     const bool open = uses_.partitions.find_replica(id) != nullptr;
-    if (!open && env_.clock.mono() < replica.valid_until) continue;
+    if (!open && replica.surveyed_at && env_.clock.mono() < *replica.surveyed_at + closed_for)
+      continue;
     Result<Survey> found = co_await survey(env_, uses_.partitions, view, id, std::nullopt);
-    replica.valid_until = env_.clock.mono() + (open ? Nanos(0) : kClosedSurveyLasts);
+    replica.surveyed_at = open ? std::nullopt : std::optional(env_.clock.mono());
     replica.offers.clear();
-    replica.finished_bytes = 0;
+    replica.finished_bytes = replica.freeable_bytes = replica.bytes = 0;
     if (!found) continue;
-    found.value().log.measures = freer_.measures(id);
+    LogFacts& log = found.value().log;
+    log.measures = freer_.measures(id);
     const Topic& topic = view->topics.find(id.topic)->topic;
-    replica.volume = found.value().volume;
-    replica.oldest = found.value().log.oldest();
-    replica.frees = topic.freed_after_ms().has_value();
-    add_offers(found.value().log, terms_of(topic, uses_.clock, uses_.gain_min_if_short()), 0,
-               replica.offers);
-    for (const Offer& offer : replica.offers) replica.finished_bytes += offer.bytes;
-    // A follower that is behind gets no acks, so only its owner knows what is settled.
     const Assignment& row = *view->assignment(id.topic, id.partition);
-    const LogFacts& log = found.value().log;
+    replica.volume = found.value().volume;
+    replica.oldest = log.oldest();
+    replica.frees = topic.freed_after_ms().has_value();
+    replica.ages.note(log.segments, log.committed, env_.clock.boot());
+    const Terms terms = terms_of(topic, uses_.clock, uses_.gain_min_if_short());
+    add_offers(log, with_ages(terms, topic, replica.ages, env_.clock.boot()), 0, replica.offers);
+    for (const Offer& offer : replica.offers) replica.finished_bytes += offer.bytes;
+    for (const seglog::SegmentInfo& segment : log.segments) replica.bytes += segment.bytes;
+    if (replica.frees && !row.remote.active())
+      replica.freeable_bytes = certain_bytes(replica.offers);
+    // A follower that is behind gets no acks, so only its owner knows what is settled.
     if (is_behind(row, uses_.partitions.data().identity().node_id) && log.oldest() < log.end())
       replica.offers.push_back({.end = log.end(), .written = kAnyTime});
   }
@@ -223,7 +256,7 @@ void Relief::choose_requests(const metastore::State& view, const Volume& volume,
     by_owner[row.owner_node].push_back(
         {id, row.incarnation, replica.oldest, below, volume.space.available});
     replica.asked_at = replica.oldest;
-    replica.valid_until = Nanos(0);
+    replica.surveyed_at.reset();
   }
 }
 
@@ -258,14 +291,18 @@ Relief::Finished Relief::finished_on(std::uint64_t volume) const {
   return finished;
 }
 
+Task<void> Relief::await_round(Deadline deadline) {
+  urgent_ = true;
+  wake_.notify_all();
+  (void)co_await round_ended_.wait_until(
+      deadline, [this, round = rounds_begun_ + 1] { return rounds_ended_ >= round; });
+}
+
 Task<Result<void>> Relief::make_room(std::string topic, Error refusal) {
   if (uses_.metastore.view()->feature_level < kFreeingFeatureLevel) co_return refusal;
   const auto has_freed = [this] { return env_.clock.mono() < freed_for_wal_at_ + kWalLag; };
   if (env_.clock.mono() >= hopeless_until_) {
-    urgent_ = true;
-    wake_.notify_all();
-    for (const std::uint64_t round = rounds_begun_ + 1; rounds_ended_ < round;)
-      co_await round_ended_.wait();
+    co_await await_round(Deadline::after(env_, Nanos::max()));
     if (!has_freed()) hopeless_until_ = env_.clock.mono() + kReliefTick;
   }
   if (has_freed()) co_return ok();
@@ -322,7 +359,8 @@ Task<void> Relief::enforce_limit(metastore::TopicRowPtr topic, std::vector<Parti
     const bool has_objects = remote.active() && remote.start < log.oldest();
     if (has_objects && !(is_full && may_gain_by_carry(log))) continue;
     log.measures = freer_.measures(id);
-    add_offers(log, terms, p.value(), offers);
+    add_offers(log, with_ages(terms, topic->topic, freer_.ages(id), env_.clock.boot()), p.value(),
+               offers);
   }
   std::uint64_t own = 0;
   for (const Offer& offer : offers) own += offer.bytes;

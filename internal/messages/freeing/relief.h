@@ -1,12 +1,15 @@
 #pragma once
 // Relief has settled messages freed before their time: when a disk of this node is about to refuse
-// messages, and when a topic has outgrown its max_size_bytes. It chooses the oldest segments, and
-// asks their partitions' owners, which decide. Owned by the node; runs on its loop.
+// messages, when a copy of a partition needs room, and when a topic has outgrown its
+// max_size_bytes. It chooses the oldest segments, and asks their partitions' owners, which decide.
+// It also tells DiskHealth how much each disk could gain in that way. Owned by the node; runs on
+// its loop.
 #include <map>
 #include <string>
 #include <vector>
 
 #include "internal/messages/freeing/freer.h"
+#include "internal/placement/planner/capacity.h"
 
 namespace narad::peer {
 class Server;
@@ -26,11 +29,26 @@ class Relief {
   // See broker::Broker::Parts::make_room.
   Task<Result<void>> make_room(std::string topic, Error refusal);
 
+  // ---- Room for copies of partitions, in room.cpp
+
+  // Returns the bytes that freeing would certainly take off this node's replica, as last surveyed.
+  std::uint64_t freeable_in(const TopicPartition& id) const;
+  // Frees until the disk has `available` bytes, for a few seconds at most. Returns whether it has.
+  Task<bool> make_room_on(std::string disk, std::uint64_t available);
+  // Call before the first write of a new replica. Makes room for it and for the others that are
+  // being copied, below `max_disk_percent`.
+  Task<void> make_room_for(TopicPartition id, placement::AskSize ask_size,
+                           std::uint32_t max_disk_percent);
+  // Asks the owners of partitions that fit on no disk to free all that they may. Returns whether
+  // any of the topics allows that.
+  Task<bool> shrink(std::vector<TopicPartition> ids);
+
  private:
   struct Volume {
     std::uint64_t id = 0;
     DiskSpace space;
     bool has_wal = false;
+    std::vector<std::string> disks = {};  // the ids of those whose `topics/` it holds
   };
   // The last survey of a local replica.
   struct Replica {
@@ -39,8 +57,11 @@ class Relief {
     Offset oldest{0};
     std::vector<Offer> offers;
     std::uint64_t finished_bytes = 0;
-    bool frees = false;  // by its topic's settings
-    Nanos valid_until{0};
+    std::uint64_t bytes = 0, freeable_bytes = 0;
+    bool frees = false;                     // by its topic's settings
+    std::optional<Nanos> surveyed_at;       // unset if it may have changed since
+    std::pair<Incarnation, RaftIndex> log;  // with its last reset; `ages` are those of that log
+    SteadyAges ages;
     std::optional<Offset> asked_at = {};  // its oldest offset at the last request
     Nanos rests_until{0};                 // after a request that brought nothing
   };
@@ -55,7 +76,11 @@ class Relief {
   Task<std::vector<Volume>> measure_volumes();
   // Frees space on the volumes that lack it. `urgent`: a producer is waiting.
   Task<void> run_round(bool urgent);
-  Task<void> survey_replicas(metastore::ViewPtr view);
+  // The last survey of a closed replica serves for `closed_for`.
+  Task<void> survey_replicas(metastore::ViewPtr view, Nanos closed_for);
+  void publish_freeable(const std::vector<Volume>& volumes);
+  // Returns when a round has ended that begins after the call, or at the deadline.
+  Task<void> await_round(Deadline deadline);
   // Adds the requests to each owner that would make up the volume's shortfall.
   void choose_requests(const metastore::State& view, const Volume& volume, std::uint64_t bytes,
                        std::map<std::string, std::vector<wire::FreeRequest>>& by_owner);
@@ -71,7 +96,11 @@ class Relief {
   bool any_topic_frees_ = false;
   std::vector<std::string> other_volumes_;  // a path on each, beside the disks' own
   Nanos other_volumes_due_{0};
-  std::map<TopicPartition, Replica> replicas_;  // empty while no volume is short
+  std::map<TopicPartition, Replica> replicas_;   // empty while no topic frees
+  Nanos survey_due_{0};                          // while no volume is short
+  std::vector<Volume> volumes_;                  // as last measured
+  std::map<std::string, std::uint64_t> wanted_;  // available bytes after the next round, by disk
+  std::map<TopicPartition, std::uint64_t> incoming_;  // the sizes of the replicas being copied
 
   // A producer waits for a round that begins after its refusal.
   std::uint64_t rounds_begun_ = 0, rounds_ended_ = 0;

@@ -50,16 +50,24 @@ Offset carry_limit_of(const LogFacts& log) {
 }
 
 bool is_in_window(const SegmentInfo& segment, const LogFacts& log, const Terms& terms) {
+  if (segment.end <= terms.window_from) return false;
   return segment.mtime > terms.window_after ||
          std::ranges::any_of(log.late_commits, [&](const LateCommit& late) {
            return late.begin < segment.end && late.at > terms.window_after;
          });
 }
 
+bool is_kept_for_replay(const SegmentInfo& segment, const Terms& terms) {
+  return segment.mtime > terms.kept_after && segment.end > terms.kept_from;
+}
+
 // The active segment is judged by its first commit, or a steady trickle would keep it for ever.
-bool is_ripe(const LogFacts& log, const Terms& terms) {
+bool is_ripe(const LogFacts& log, Terms terms) {
   SegmentInfo first_part = log.segments.back();
   first_part.mtime = log.active_since;
+  for (Offset* from : {&terms.kept_from, &terms.window_from}) {
+    if (first_part.base < *from) *from = first_part.end;
+  }
   return is_old_enough(first_part, log, terms) &&
          (first_part.base < terms.wanted || log.active_since <= terms.sealed_until);
 }
@@ -153,7 +161,7 @@ Offset floor_of(const LogFacts& log) { return std::min(frontier_of(log), needed_
 std::vector<Offset> cuts_of(const LogFacts& log) { return {floor_of(log), carry_limit_of(log)}; }
 
 bool is_old_enough(const SegmentInfo& segment, const LogFacts& log, const Terms& terms) {
-  return (segment.mtime <= terms.kept_after || segment.base < terms.wanted) &&
+  return (!is_kept_for_replay(segment, terms) || segment.base < terms.wanted) &&
          !is_in_window(segment, log, terms);
 }
 
@@ -169,7 +177,7 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
     const SegmentInfo& segment = log.segments[next];
     if (segment.end > plan.floor || !is_old_enough(segment, log, terms)) break;
     // An object makes no room on a disk, so it goes early only with a local segment.
-    if (next >= log.objects || segment.mtime <= terms.kept_after) plan.free_below = segment.end;
+    if (next >= log.objects || !is_kept_for_replay(segment, terms)) plan.free_below = segment.end;
   }
   plan.seal = active.bytes >= terms.gain_min && is_mostly_below(active, log, plan.floor) &&
               is_ripe(log, terms);
@@ -222,8 +230,10 @@ void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vect
     const bool active = &segment == &log.segments.back();
     if (is_in_window(segment, log, terms)) {
       // It brings nothing yet, but without a seal it may never leave the window.
-      if (active && settled_bytes_in(segment, log) >= terms.gain_min)
-        offers.push_back({.replica = replica, .end = segment.end, .written = kAnyTime});
+      // Without a trusted clock, the owner may also know more about its age than this replica.
+      const bool may_go = active || terms.window_after == kNoTime;
+      if (may_go && settled_bytes_in(segment, log) >= terms.gain_min)
+        offers.push_back({.replica = replica, .end = log.end(), .written = kAnyTime});
       break;
     }
     const std::uint64_t bytes = settled_bytes_in(segment, log);
@@ -232,6 +242,12 @@ void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vect
     const bool certain = active ? is_mostly_below(segment, log, floor) : segment.end <= floor;
     offers.push_back({replica, segment.end, written, bytes, certain});
   }
+}
+
+std::uint64_t certain_bytes(const std::vector<Offer>& offers) {
+  std::uint64_t bytes = 0;
+  for (const Offer& offer : offers) bytes += offer.certain ? offer.bytes : 0;
+  return bytes;
 }
 
 std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes) {

@@ -41,6 +41,7 @@ struct LogFacts {
   std::size_t objects = 0;  // so many of the first segments are only in the object store
   Offset awaited_end{0};    // the store may lack carried copies below it; or 0
   Measures measures = {};
+  Offset committed{0};  // the high watermark, which may lie in a sealed segment
 
   Offset oldest() const { return segments.front().base; }
   Offset end() const { return segments.back().end; }
@@ -50,6 +51,8 @@ struct LogFacts {
 struct Terms {
   UnixMillis kept_after = kNoTime;     // a segment that was written after it stays for replay
   UnixMillis window_after = kAnyTime;  // the same for the deduplication window
+  // The records below these are too old for replay and for the window, whatever their dates say.
+  Offset kept_from{0}, window_from{0};
   UnixMillis sealed_until = kAnyTime;  // an active segment that began after it is not sealed yet
   Offset wanted{0};                    // space is short: segments that begin below it go at any age
   bool fanout_only = false;
@@ -100,6 +103,8 @@ struct Offer {
 };
 // Appends the log's offers, oldest first. `terms.wanted` does not count.
 void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vector<Offer>& offers);
+// Returns the bytes of the certain ones.
+std::uint64_t certain_bytes(const std::vector<Offer>& offers);
 // Returns the oldest offers that make up `bytes`, and uncertain ones only if the others do not.
 std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes);
 

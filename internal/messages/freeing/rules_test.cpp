@@ -1,5 +1,7 @@
 #include "internal/messages/freeing/rules.h"
 
+#include "internal/messages/freeing/steady_ages.h"
+
 #include <gmock/gmock.h>
 
 namespace narad::freeing {
@@ -44,6 +46,33 @@ TEST(FreeingRules, SegmentsInDoubt_AreTheSealedLocalOnesInTheRangeWithoutAMark) 
   EXPECT_THAT(bases(150, 120, {}), ElementsAre());
   log.objects = 2;
   EXPECT_THAT(bases(0, 400, {}), ElementsAre(200));
+}
+
+TEST(FreeingRules, WithoutATrustedClock_TheSteadyClockProvesTheAges) {
+  const LogFacts log = acked_below(400);
+  Terms terms{.kept_after = kNoTime, .window_after = kNoTime, .gain_min = 500};
+  EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(0));
+  std::vector<Offer> offers;
+  add_offers(log, terms, 0, offers);
+  ASSERT_EQ(offers.size(), 1U);
+  EXPECT_EQ(certain_bytes(offers), 0U);
+  terms.kept_from = Offset(300);
+  terms.window_from = Offset(250);
+  EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(200));
+  terms.kept_from = terms.window_from = Offset(301);
+  EXPECT_TRUE(plan_freeing(log, terms).seal);
+}
+
+TEST(SteadyAges, Segments_CountFromTheFirstLookThatFoundThemCommitted) {
+  using namespace std::chrono_literals;
+  const std::vector<seglog::SegmentInfo> segments = acked_below(0).segments;
+  SteadyAges ages;
+  ages.note({segments[0], segments[1]}, Offset(200), 100s);
+  ages.note(segments, Offset(299), 110s);
+  ages.note(segments, Offset(400), 120s);
+  EXPECT_EQ(ages.older_than(30s, 130s), Offset(0));
+  EXPECT_EQ(ages.older_than(15s, 130s), Offset(200));
+  EXPECT_EQ(ages.older_than(5s, 130s), Offset(400));
 }
 
 TEST(FreeingRules, Frontier_FreesOnlyWholeSegmentsBelowIt) {

@@ -31,6 +31,7 @@ void take_view(LogFacts& log, const seglog::LogView& view, Offset committed) {
   log.segments.push_back(view.active);
   // A new owner may not know yet that its sealed segments are committed. No ack is beyond them.
   log.segments.back().end = std::max(committed, view.active.base);
+  log.committed = committed;
   log.settled_below = std::min(view.settled_below, view.oldest());
 }
 
@@ -140,9 +141,20 @@ Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gai
   if (const std::optional<std::int64_t> kept_ms = topic.freed_after_ms()) {
     terms.frees = true;
     terms.kept_after = time_before(clock, *kept_ms);
-    terms.may_carry = !topic.ordering.deduplicates() && clock.trusted();
+    terms.may_carry = !topic.ordering.deduplicates();
   }
   terms.window_after = time_before(clock, topic.ordering.window_ms);
+  return terms;
+}
+
+Terms with_ages(Terms terms, const Topic& topic, const SteadyAges& ages, Nanos now) {
+  const auto older_than = [&](std::int64_t age_ms) {
+    constexpr std::int64_t kAgeMaxMs = Nanos::max() / std::chrono::milliseconds(1);
+    return ages.older_than(std::chrono::milliseconds(std::min(age_ms, kAgeMaxMs)), now);
+  };
+  if (const std::optional<std::int64_t> kept_ms = topic.freed_after_ms())
+    terms.kept_from = older_than(*kept_ms);
+  terms.window_from = older_than(topic.ordering.window_ms);
   return terms;
 }
 

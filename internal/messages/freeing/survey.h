@@ -9,6 +9,7 @@
 
 #include "internal/cluster/metastore/state.h"
 #include "internal/messages/freeing/rules.h"
+#include "internal/messages/freeing/steady_ages.h"
 #include "internal/storage/partitions/clock_watch.h"
 #include "internal/storage/partitions/partitions.h"
 
@@ -28,6 +29,8 @@ struct Survey {
 // Returns what the topic's settings allow at this moment. `gain_min` is the lowest of the node's
 // and the topic's.
 Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gain_min);
+// Adds what the ages of one replica prove. `now` is the steady clock's time.
+Terms with_ages(Terms terms, const Topic& topic, const SteadyAges& ages, Nanos now);
 
 // With `deleting`, the segments that these terms would free get their ages as retention finds them.
 // Errors: those of the file system, and unavailable if the disk cannot be used.

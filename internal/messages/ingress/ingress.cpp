@@ -142,6 +142,9 @@ struct Ingress::Impl {
   bool is_held_back(const Message& message) const {
     return o.mirrors != nullptr && o.mirrors->holds_back(message, open_group->frames.size());
   }
+  bool waits_for_mirrors(const Message& message) const {
+    return is_held_back(message) || (o.mirrors != nullptr && o.mirrors->is_in_doubt(message));
+  }
   Task<Result<void>> wait_for_mirrors(std::span<const MessagePtr> messages);
   bool passes_as_small(std::span<const MessagePtr> messages);
   Task<std::optional<Error>> admit(std::uint64_t bytes, std::size_t count);
@@ -310,7 +313,8 @@ bool Ingress::Impl::passes_as_small(std::span<const MessagePtr> messages) {
   return true;
 }
 
-// Slows producers to the speed of the links. Nothing is written yet, so a refusal is safe to retry.
+// Slows producers to the speed of the links, and refuses what too few mirrors would take. Nothing
+// is written yet, so a refusal is safe to retry.
 Task<Result<void>> Ingress::Impl::wait_for_mirrors(std::span<const MessagePtr> messages) {
   const Nanos until = env.clock.mono() + kHeldBackMax;
   while (state == State::open && is_held_back(*messages.front()) && !passes_as_small(messages)) {
@@ -322,7 +326,10 @@ Task<Result<void>> Ingress::Impl::wait_for_mirrors(std::span<const MessagePtr> m
     }
     (void)co_await o.mirrors->window_changed().wait_for(until - env.clock.mono());
   }
-  co_return ok();
+  if (state != State::open || !o.mirrors->is_in_doubt(*messages.front())) co_return ok();
+  const Result<void> room = co_await o.mirrors->find_room(messages);
+  if (!room) stats.refused += messages.size();
+  co_return room;
 }
 
 // Waits for space in the open group. Returns the reason if the records are refused.
@@ -368,7 +375,7 @@ Task<Result<Sequence>> Ingress::accept(MessagePtr message) {
   auto self = impl_;
   if (self->o.correct_times) self->o.correct_times(std::span(&message, 1));
   NARAD_CO_TRY(const std::size_t bytes, checked_frame_bytes(*message));
-  if (self->is_held_back(*message)) {
+  if (self->waits_for_mirrors(*message)) {
     NARAD_CO_TRY(co_await self->wait_for_mirrors(std::span(&message, 1)));
   }
   if (auto error = self->refusal_for_home(*message)) {
@@ -397,7 +404,7 @@ Task<Result<Sequence>> Ingress::accept_batch(std::vector<MessagePtr> messages) {
   auto self = impl_;
   NARAD_ASSERT(!messages.empty());
   if (self->o.correct_times) self->o.correct_times(messages);
-  if (self->is_held_back(*messages.front())) {
+  if (self->waits_for_mirrors(*messages.front())) {
     NARAD_CO_TRY(co_await self->wait_for_mirrors(messages));
   }
   std::vector<std::size_t> sizes(messages.size());
@@ -487,7 +494,7 @@ Task<void> Ingress::Impl::write_group() {
   const Nanos began = env.clock.mono();
   Done done = co_await blocking(env, "wal append", std::move(job));
   last_write = env.clock.mono() - began;
-  if (o.timed) o.timed(last_write);
+  if (o.timed) o.timed(last_write, flying);
   flying = 0;
   if (group->frames.capacity() <= kSpareBytesMax) {
     std::swap(spare, group->frames);

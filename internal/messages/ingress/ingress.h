@@ -47,8 +47,8 @@ struct Options {
   // A segment with dispatched records is sealed at this age, so that they leave the disk before any
   // retention ends.
   Nanos segment_age_max = std::chrono::seconds(30);
-  // Receives, on the loop, how long each group took to write and sync. May be empty.
-  std::function<void(Nanos)> timed = {};
+  // Receives, on the loop, how long each group took to write and sync, and its bytes. May be empty.
+  std::function<void(Nanos, std::uint64_t)> timed = {};
   // Whether the node's disk is stalled. The WAL then claims nothing, so that the mirrors dispatch
   // its records. May be empty.
   std::function<bool()> disk_stalled = {};

@@ -29,6 +29,11 @@ class Mirrors {
   virtual bool holds_back(const Message& message, std::uint64_t staged_bytes) const = 0;
   // Notified when that may have changed.
   virtual Event& window_changed() = 0;
+  // Whether so many nodes have failed to store a copy that the message may not get enough.
+  virtual bool is_in_doubt(const Message& message) const = 0;
+  // Asks those nodes whether they would store the messages now, without sending them. Fails with
+  // unavailable if too few would. REQUIRES: the messages belong to one topic.
+  virtual Task<Result<void>> find_room(std::span<const MessagePtr> messages) = 0;
   // Begins to copy those messages that need it. They have consecutive sequences. Returns null if
   // none does. Called as the group's own write begins.
   virtual std::shared_ptr<GroupCopies> send(OriginId origin, Sequence first,

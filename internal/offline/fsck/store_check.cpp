@@ -205,6 +205,11 @@ class ObjectsCheck {
                 cat("says that an operator has given up records of ", to_string(partition_.id)))
           .offsets = span_of({segment.base, segment.end});
     } else if (size->second != segment.object_bytes()) {
+      // The stub of an archived object has another size, and cannot be read.
+      const std::string key = partition_.prefix + name;
+      if (const auto head = co_await store_.head(key); head && head.value().may_be_archived())
+        co_return Error(Errc::unavailable,
+                        cat(key, " may be archived: restore it, and check again"));
       ++report_.counters.objects;
       report_damage(segment,
                     cat("has ", size->second, " bytes instead of ", segment.object_bytes()));

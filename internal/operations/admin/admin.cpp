@@ -102,6 +102,10 @@ Task<Result<wire::CopyReport>> Admin::work_on_quarantined(std::string node,
 
 Task<std::vector<DrainVerdict>> Admin::drains() { return operations_.drains(); }
 
+Task<std::map<std::string, std::string>> Admin::lacks_of_room() {
+  return operations_.lacks_of_room();
+}
+
 Task<Result<DrainVerdict>> Admin::drain_verdict(std::string node, bool wal_lost) {
   return operations_.verdict(std::move(node), wal_lost);
 }

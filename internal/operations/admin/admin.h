@@ -55,6 +55,7 @@ class Admin final : public operations::Admin {
   Task<Result<wire::CopyReport>> work_on_quarantined(std::string node,
                                                      wire::CopyRequest request) override;
   Task<std::vector<DrainVerdict>> drains() override;
+  Task<std::map<std::string, std::string>> lacks_of_room() override;
   Task<Result<DrainVerdict>> drain_verdict(std::string node, bool wal_lost) override;
   Task<DrainOutlook> disk_drain_outlook(std::string node, std::string disk) override;
   Task<Result<DrainOutcome>> decommission(std::string node, bool wal_lost) override;

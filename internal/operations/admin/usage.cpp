@@ -1,5 +1,7 @@
 #include "internal/operations/admin/usage.h"
 
+#include "internal/core/model/disks/disk_space.h"
+
 #include <utility>
 
 namespace narad::admin {
@@ -15,10 +17,10 @@ constexpr std::size_t kPartitionsPerJob = 256;
 placement::Surveyed surveyed(const plans::UsageByNode& usage, const metastore::State& state) {
   placement::Surveyed out;
   for (const auto& [node, report] : usage) {
-    const std::uint64_t kept_percent = 100 - std::min<std::uint64_t>(report.max_disk_percent, 100);
     for (const plans::LayoutDisk& disk : report.disks) {
-      const std::uint64_t kept = disk.total_bytes / 100 * kept_percent;
-      out.free_bytes[{node, disk.id}] = disk.free_bytes - std::min(disk.free_bytes, kept);
+      const std::uint64_t room = disk.free_bytes + disk.freeable_bytes;
+      out.free_bytes[{node, disk.id}] =
+          room - std::min(room, kept_from_copies(disk.total_bytes, report.max_disk_percent));
     }
     for (const plans::PartitionSize& size : report.partitions) {
       const metastore::TopicRow* row = state.topics.find(size.partition.topic);
@@ -27,6 +29,8 @@ placement::Surveyed surveyed(const plans::UsageByNode& usage, const metastore::S
       auto& sizes = out.sizes[size.partition.topic];
       sizes.resize(row->assignments.size());
       sizes[p] = size.bytes;
+      if (size.freeable_bytes > 0)
+        out.least_sizes[size.partition] = size.bytes - std::min(size.bytes, size.freeable_bytes);
     }
   }
   return out;
@@ -103,6 +107,10 @@ Task<NodeUsage> UsageCollector::measure() {
     };
     usage = co_await blocking(env_, "measure partitions", std::move(job));
   } while (!closed.empty() && !end.passed(env_));
+  for (plans::LayoutDisk& disk : usage.disks)
+    disk.freeable_bytes = partitions_.health().freeable(disk.id);
+  for (plans::PartitionSize& size : usage.partitions)
+    size.freeable_bytes = freeable_in_(size.partition);
   co_return usage;
 }
 

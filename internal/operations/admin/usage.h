@@ -23,6 +23,9 @@ class UsageCollector {
 
   // REQUIRES: `server` is not listening yet.
   void add_route(peer::Server& server);
+  // Sets what tells how many bytes of a partition can certainly be freed.
+  using FreeableIn = std::function<std::uint64_t(const TopicPartition&)>;
+  void ask_about_freeing(FreeableIn ask) { freeable_in_ = std::move(ask); }
   // Returns the reports of the live members that respond in time.
   Task<plans::UsageByNode> ask_members();
   // Returns the same reports in the form that the planner takes.
@@ -42,6 +45,7 @@ class UsageCollector {
   const storage::Partitions& partitions_;
   peer::Caller* const peers_;
   const std::string self_;
+  FreeableIn freeable_in_ = [](const TopicPartition&) { return std::uint64_t{0}; };
   peer::AskAll<plans::NodeUsage> asking_;
 };
 

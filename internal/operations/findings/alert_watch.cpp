@@ -266,6 +266,16 @@ const std::vector<AlertRule> kAlertRules = {
      10min,
      {Severity::warning, "slow_node", "Syncs take more than half a second.",
       "Check these disks, and what else uses them."}},
+    {"NaradMostSyncsSlow",
+     highest("narad_disk_slow_seconds", "path"),
+     Test::above,
+     29,
+     0s,
+     {Severity::warning, "slow_node",
+      "Most syncs on these disks take more than 100 ms, which slows every partition that has a "
+      "replica there.",
+      "Check whether the volumes are throttled or failing, and what else uses them. To go on "
+      "without one, stop its node."}},
     {"NaradOrphanDirectories",
      sum("narad_orphan_topic_dirs"),
      Test::above,
@@ -280,7 +290,8 @@ const std::vector<AlertRule> kAlertRules = {
      0,
      1min,
      {Severity::warning, "clock_skew", "Nodes do not trust their clocks, so nothing expires there.",
-      "Check NTP on these machines, with timedatectl or chronyc tracking."}},
+      "Check NTP on these machines, with timedatectl or chronyc tracking. If the clocks are right, "
+      "as after a long stop, create the file clock.confirmed in each node's data directory."}},
     {"NaradLeaderUnstable",
      sum("narad_raft_leader_changes_total"),
      Test::rose,

@@ -48,6 +48,12 @@ void check_member(const MemberFacts& m, Collector& out) {
              "Restart each, or end its hold with narad cluster safe-to-stop NODE --release."},
             cat(m.id, ": until ", format_rfc3339(UnixMillis(m.held_until_s * 1000))));
   }
+  if (!m.lack_of_room.empty()) {
+    out.add({warning, "no_room",
+             "Partitions cannot move or get a new replica, because the disks lack room.",
+             "Free some space, add a disk or a node, or raise moves.max_disk_percent."},
+            m.lack_of_room);
+  }
   if (m.quarantined_copies > 0) {
     out.add({warning, "quarantined_copies",
              "Quarantined copies take space, and may hold messages that were never delivered.",

@@ -36,6 +36,7 @@ struct MemberFacts {
   std::vector<std::string> troubles = {};
   std::vector<std::string> alerts = {};
   std::vector<std::string> settings = {};
+  std::string lack_of_room = {};  // for the copies that must leave it, or that it has lost
 };
 
 struct DiskFacts {
@@ -111,6 +112,7 @@ inline constexpr std::string_view kChecks[] = {"data_lost",
                                                "store_writer",
                                                "store_fork",
                                                "store_expiry_rule",
+                                               "store_class",
                                                "store_read_only",
                                                "one_copy",
                                                "shared_zone",
@@ -136,6 +138,7 @@ inline constexpr std::string_view kChecks[] = {"data_lost",
                                                "dispatch_behind",
                                                "fanout_behind",
                                                "ids_filling",
+                                               "no_room",
                                                "move_blocked",
                                                "store_failing",
                                                "leader_unstable",

@@ -97,6 +97,9 @@ class Admin {
   // Returns the status of each draining member, ordered by id, using the information that can be
   // gathered within about two seconds.
   virtual Task<std::vector<DrainVerdict>> drains() = 0;
+  // Returns, for each member whose copies need a new place that no disk has room for, a sentence
+  // with the disk and the bytes.
+  virtual Task<std::map<std::string, std::string>> lacks_of_room() = 0;
 
   // Dry run of decommission(): returns whether the member can be decommissioned or, if it is
   // already draining, why it has not left yet. Errors: as for decommission().

@@ -130,6 +130,10 @@ void NodeMetrics::timed(const TopicPartition& id, DiskWork work, Nanos took) {
   }
 }
 
+void NodeMetrics::slow_disk(const std::string& path, Nanos slow_for) {
+  registry_.gauge("narad_disk_slow_seconds", {path}).set(seconds(slow_for));
+}
+
 void NodeMetrics::retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome,
                            Nanos took) {
   metrics::LabelValues labels = labels_of(id);

@@ -38,6 +38,7 @@ class NodeMetrics {
   void wal_written(Nanos took);
   void consumed(const std::string& topic, broker::ConsumeEnd end, Nanos took);
   void timed(const TopicPartition& id, DiskWork work, Nanos took);
+  void slow_disk(const std::string& path, Nanos slow_for);
   void retained(const TopicPartition& id, const seglog::RetentionOutcome& outcome, Nanos took);
   void raft_stored(Nanos took);
   void became_ready(Nanos since_start);

@@ -122,7 +122,7 @@ bool Balancer::is_at_rest() {
   // The report must be that of the present assignments.
   bool changed = false;
   seen_topics_.diff(view->topics, [&](const auto*, const auto*) { changed = true; });
-  if (changed || !watched_.empty()) return false;
+  if (changed || !watched_.empty() || !misfits_.empty()) return false;
   PlannerLimits limits;
   limits.estimates = survey_.recent(*view);
   for (const auto& [node, capacity] : leadership_.capacities) {
@@ -201,6 +201,7 @@ Task<Result<RebalanceOutcome>> Balancer::pass() {
   co_await clear_targets(out);
   co_await set_targets(out);
   co_await advance_plans();
+  help_misfits();
   report_blocked_moves();
   ++report_.passes;
   report_.colocated_child_partitions = colocated_child_partitions(*consensus_.view());
@@ -249,6 +250,7 @@ Task<void> Balancer::set_targets(RebalanceOutcome& out) {
   MovePlan plan = co_await plan_with_capacities(view, std::move(limits), leadership_.capacities,
                                                 ask_size_, &survey_);
   out.wanted += plan.wanted;
+  std::ranges::move(plan.misfits, std::back_inserter(misfits_));
   watched_ = moves_under_way(*view);
   const std::size_t given = co_await start_moves(std::move(plan.moves), out);
   more_at_once_ = given > 0 && plan.given >= options_.planner.unused_max;
@@ -350,10 +352,31 @@ DrainInputs Balancer::inputs(const std::string& node) const {
   p.in_flight_max = options_.planner.in_flight_max;
   const auto at = leadership_.drains.find(node);
   if (at != leadership_.drains.end()) p.status = at->second;
+  const auto lack = leadership_.lacks_of_room.find(node);
+  if (lack != leadership_.lacks_of_room.end()) p.lack_of_room = lack->second;
   return p;
 }
 
+void Balancer::help_misfits() {
+  constexpr Nanos kShrinkInterval = std::chrono::seconds(10);
+  std::map<std::string, std::string> lacks;
+  std::vector<TopicPartition> ids;
+  for (const Misfit& misfit : misfits_) {
+    if (!lacks.contains(misfit.from)) lacks[misfit.from] = lack_of_room(misfits_, misfit.from);
+    ids.push_back(misfit.partition);
+  }
+  leadership_.lacks_of_room = std::move(lacks);
+  if (ids.empty() || !shrink_ || env_.clock.mono() < shrink_due_ || tasks_.stopping()) return;
+  shrink_due_ = env_.clock.mono() + kShrinkInterval;
+  tasks_.spawn("balancer: shrink partitions", shrink(std::move(ids)));
+}
+
+Task<void> Balancer::shrink(std::vector<TopicPartition> ids) {
+  (void)co_await shrink_(std::move(ids));
+}
+
 Task<void> Balancer::retire() {
+  leadership_.lacks_of_room.clear();
   report_.drains.clear();
   std::string next;
   bool hand_over = false;

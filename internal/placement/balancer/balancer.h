@@ -70,6 +70,9 @@ class Balancer final : public cluster::PartitionPlacer {
   Task<Result<RebalanceOutcome>> rebalance();
   // Sets the function that fetches partition sizes. Until then, plans are made without sizes.
   void ask_sizes(AskSize ask) { ask_size_ = std::move(ask); }
+  // Sets the function that has the finished work of partitions freed, if they fit on no disk.
+  using Shrink = std::function<Task<bool>(std::vector<TopicPartition>)>;
+  void shrink_with(Shrink shrink) { shrink_ = std::move(shrink); }
   SizeSurvey& survey() { return survey_; }
   // These two change nothing, and work on any node.
   Absences absences(const metastore::State& state, const HeartbeatAge& heartbeat_age) const;
@@ -105,6 +108,9 @@ class Balancer final : public cluster::PartitionPlacer {
   bool any_move_ended() const;
   bool replicated_topic_changed() const;
   void report_blocked_moves();
+  // Reports the misfits of this pass, and has them shrunk.
+  void help_misfits();
+  Task<void> shrink(std::vector<TopicPartition> ids);
   void log_drain_reasons(const DrainVerdict& verdict);
   DrainInputs inputs(const std::string& node) const;
   static Task<void> try_remove_member(Balancer* self, std::string id);
@@ -115,6 +121,9 @@ class Balancer final : public cluster::PartitionPlacer {
   cluster::Leadership& leadership_;
   const BalancerOptions options_;
   AskSize ask_size_;
+  Shrink shrink_;  // may be empty
+  Nanos shrink_due_{0};
+  std::vector<Misfit> misfits_;  // of the present or the last pass
   SizeSurvey survey_{env_};
   Rest rest_;
   Mutex placement_;

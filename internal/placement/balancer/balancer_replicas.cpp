@@ -1,5 +1,4 @@
 // The step of the Balancer's pass that moves replicas. replica_planner.h makes the decisions.
-#include <limits>
 #include <utility>
 
 #include "internal/core/model/topics/replica_moves.h"
@@ -11,8 +10,6 @@ namespace {
 
 // When a partition fits nowhere, the plan asks for the size of the next one.
 constexpr int kSizeRounds = 8;
-// A partition whose owner does not report its size fits on no disk.
-constexpr std::uint64_t kUnreportedSize = std::numeric_limits<std::uint64_t>::max();
 
 }  // namespace
 
@@ -36,7 +33,8 @@ Task<ReplicaPlan> Balancer::plan_replica_moves(metastore::ViewPtr view, Absences
   std::set<std::string> silent;
   for (int round = 1;; ++round) {
     ReplicaPlan plan = plan_replicas(*view, limits, absent);
-    if (plan.sizes_wanted.empty() || plan.wanted == 0 || round == kSizeRounds) co_return plan;
+    const bool needs_sizes = plan.wanted > 0 || !plan.misfits.empty();
+    if (plan.sizes_wanted.empty() || !needs_sizes || round == kSizeRounds) co_return plan;
     for (const TopicPartition& id : plan.sizes_wanted) {
       const Assignment& row = *view->assignment(id.topic, id.partition);
       std::optional<std::uint64_t> size;
@@ -56,6 +54,7 @@ Task<void> Balancer::move_replicas(RebalanceOutcome& out) {
   Absences absent = absences(*view, heartbeat_age());
   ReplicaPlan plan = co_await plan_replica_moves(view, std::move(absent), leadership_.capacities);
   out.wanted += plan.wanted;
+  misfits_ = std::move(plan.misfits);
   replicas_wait_ = plan.wanted + plan.unplaced + plan.aborts.size() > 0;
   if (plan.unplaced == 0) {
     logged_.erase("unplaced replicas");

@@ -117,6 +117,8 @@ wire::LeaderFacts Operations::own_facts() const {
     const auto capacity = leadership_.capacities.find(m->id);
     if (capacity != leadership_.capacities.end()) f.capacity = capacity->second;
     if (own_status_ && m->id == node_) f = {m->id, 0, own_status_(), f.capacity};
+    const auto lack = leadership_.lacks_of_room.find(m->id);
+    if (lack != leadership_.lacks_of_room.end()) f.lack_of_room = lack->second;
     facts.members.push_back(std::move(f));
   });
   return facts;
@@ -179,7 +181,9 @@ DrainInputs Operations::inputs(const std::string& node, const wire::LeaderFacts*
   p.in_flight_max = options_.planner.in_flight_max;
   p.has_leader_facts = facts != nullptr;
   const wire::MemberFacts* f = facts == nullptr ? nullptr : facts->find(node);
-  if (f != nullptr) p.status = f->drain;
+  if (f == nullptr) return p;
+  p.status = f->drain;
+  p.lack_of_room = f->lack_of_room;
   return p;
 }
 
@@ -209,6 +213,16 @@ Task<std::vector<DrainVerdict>> Operations::drains() {
   co_return out;
 }
 
+Task<std::map<std::string, std::string>> Operations::lacks_of_room() {
+  std::map<std::string, std::string> out;
+  const Result<wire::LeaderFacts> known = co_await facts();
+  if (!known) co_return out;
+  for (const wire::MemberFacts& member : known.value().members) {
+    if (!member.lack_of_room.empty()) out.emplace(member.id, member.lack_of_room);
+  }
+  co_return out;
+}
+
 Task<Result<DrainVerdict>> Operations::verdict(std::string node, bool wal_lost) {
   NARAD_CO_TRY(const metastore::ViewPtr before, co_await fresh_view());
   if (!before->members.contains(node)) co_return no_member(node);
@@ -227,7 +241,7 @@ Task<Result<DrainVerdict>> Operations::verdict(std::string node, bool wal_lost) 
     if (!entered.done()) co_return metastore::to_error(entered);
   }
   Drained whole{node, {}};
-  if (verdict.partitions > 0) verdict.outlook = co_await outlook(std::move(whole));
+  if (verdict.has(DrainRule::owns_partitions)) verdict.outlook = co_await outlook(std::move(whole));
   co_return verdict;
 }
 
@@ -474,7 +488,7 @@ Task<DrainOutlook> Operations::outlook(Drained drained) {
   limits.estimates = {found, &found->sizes};
   limits.held.clear();  // these partitions move a few minutes later
   const Capacities capacities = known ? capacities_of(known.value()) : Capacities{};
-  limits = with_capacities(std::move(limits), after, capacities, {});
+  limits = with_capacities(std::move(limits), after, capacities, found->least_sizes);
   // A disk may have filled up since its last heartbeat.
   for (const auto& [disk, free_bytes] : found->free_bytes) {
     std::uint64_t& capacity = limits.capacity.try_emplace(disk, free_bytes).first->second;

@@ -66,6 +66,8 @@ class Operations {
   // ---- status, from the local replica
   // Returns what each draining member is waiting for, sorted by node id.
   Task<std::vector<DrainVerdict>> drains();
+  // Returns cluster::Leadership::lacks_of_room, or nothing without a leader.
+  Task<std::map<std::string, std::string>> lacks_of_room();
 
   // ---- members. Errors: not_found (no such member), unavailable.
   // Returns whether the member could be decommissioned, or what its drain is waiting for. Changes

@@ -69,6 +69,7 @@ SingleNode::SingleNode(Env& env, std::string node, Parts parts, const Options& o
       tasks_(env) {
   balancer_.ask_sizes(parts.ask_size);
   operations_.ask_sizes(parts.ask_size);
+  balancer_.shrink_with(parts.shrink);
 }
 
 void SingleNode::start() {

@@ -36,6 +36,7 @@ class SingleNode {
     std::function<wire::DrainStatus()> drain;
     std::function<wire::MemberCapacity()> capacity;
     std::function<std::vector<std::string>()> disk_faults;
+    Balancer::Shrink shrink = {};
   };
   struct Options {
     Nanos refresh_every;  // stands in for the heartbeat interval

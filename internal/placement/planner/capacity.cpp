@@ -54,6 +54,7 @@ std::vector<TopicPartition> sizes_wanted(const metastore::State& state, const Mo
     if (!sizes.contains(tp)) wanted.push_back(tp);
   };
   for (const TopicPartition& tp : plan.relief_candidates) want(tp);
+  if (!plan.misfits.empty()) want(plan.misfits.front().partition);
   bool copies = false;
   for (const metastore::SetTarget& m : plan.moves) {
     const Assignment* a = state.assignment(m.name, m.partition);

@@ -36,6 +36,8 @@ class DrainCheck {
     check_messages();
     check_copies();
     check_replicas();
+    if (!inputs_.lack_of_room.empty() && verdict_.has(DrainRule::owns_partitions))
+      add_reason(DrainRule::no_receiver, inputs_.lack_of_room);
     check_leadership();
     check_voters();
     return std::move(verdict_);

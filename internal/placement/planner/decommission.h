@@ -26,6 +26,7 @@ struct DrainInputs {
   // False if the leader's facts were not fetched. A live member's ingress WAL is then not checked.
   bool has_leader_facts = true;
   std::size_t in_flight_max = PlannerLimits{}.in_flight_max;
+  std::string lack_of_room = {};  // from the leader's last pass (misfit.h)
 };
 
 enum class DrainAsked : std::uint8_t {

@@ -1,5 +1,6 @@
 #include "internal/placement/planner/outlook.h"
 
+#include <algorithm>
 #include <map>
 
 #include "pkg/base/text.h"
@@ -75,6 +76,9 @@ DrainOutlook outlook_of(const metastore::State& state, const PlannerLimits& limi
     }
   }
   DrainOutlook out{hindrances_text(stuck), {}};
+  const auto misfit = std::ranges::find(plan.misfits, drained.node, &Misfit::from);
+  if (stuck.contains(Verdict::no_room) && misfit != plan.misfits.end())
+    out.obstacle += cat(" (", describe(*misfit), ')');
   if (unchecked.count > 0) {
     out.unchecked = cat("it is not known whether there is room for ", unchecked.text(),
                         ", because a node did not report sizes or free space in time");
@@ -96,7 +100,8 @@ std::string why_unplaced(const ReplicaPlan& plan) {
   if (plan.unplaced == 0) return {};
   return cat(Tally{plan.unplaced, 0, plan.first_unplaced}.text(),
              " cannot get a new replica: no node without one has room below "
-             "moves.max_disk_percent; free some space, or add a node");
+             "moves.max_disk_percent; free some space, or add a node",
+             plan.misfits.empty() ? "" : cat(" (", describe(plan.misfits.front()), ')'));
 }
 
 }  // namespace narad::placement

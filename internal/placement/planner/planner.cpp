@@ -320,7 +320,12 @@ class Planner {
     };
     for (const Item& item : displaced_) {
       plan_.explained[item.explained].reason = reason_of(item);
-      if (!take(item, reason_of(item))) plan_.explained[item.explained].verdict = Verdict::no_room;
+      if (take(item, reason_of(item))) continue;
+      Explained& stuck = plan_.explained[item.explained];
+      stuck.verdict = Verdict::no_room;
+      const Assignment& row = *state_.assignment(stuck.partition.topic, stuck.partition.partition);
+      if (auto misfit = misfit_of(state_, limits_, stuck.partition, row.owner_node))
+        plan_.misfits.push_back(std::move(*misfit));
     }
     for (Receiver* r : by_index_) {
       r->share = static_cast<std::size_t>(problem.nodes[r->index].share);

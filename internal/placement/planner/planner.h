@@ -28,6 +28,7 @@
 
 #include "internal/cluster/metastore/command.h"
 #include "internal/cluster/metastore/state.h"
+#include "internal/placement/planner/misfit.h"
 
 namespace narad::placement {
 
@@ -47,6 +48,9 @@ inline constexpr std::uint64_t kFreeBytesForUnused = 64u << 20;
 inline constexpr std::uint64_t kReliefMarginPercent = 5;
 // The most partitions of a full disk whose sizes are compared in order to choose one.
 inline constexpr std::size_t kReliefCandidatesMax = 256;
+
+// A partition whose owner does not report its size fits on no disk.
+inline constexpr std::uint64_t kUnreportedSize = UINT64_MAX;
 
 // The approximate bytes of the partitions whose owners have reported them, by topic and partition.
 using SizeEstimates = std::map<std::string, std::vector<std::optional<std::uint64_t>>>;
@@ -123,6 +127,7 @@ struct MovePlan {
   std::vector<Share> shares;                // by node id
   std::vector<TopicPartition> relief_candidates;  // on full disks; the choice needs their sizes
   bool wants_estimates = false;                   // PlannerLimits::estimates could change this plan
+  std::vector<Misfit> misfits;                    // among those that must leave their disks
 };
 
 // Returns the partition's size from `sizes` or else from `estimates`, if either has it.

@@ -254,7 +254,7 @@ class ReplicaPlanner {
       spread.complete(index);
       ReplicaList goal = goal_of(index).value_or(ReplicaList());
       const bool lacks = goal.size() < item.topic->replication_factor;
-      if (lacks && plan_.unplaced++ == 0) plan_.first_unplaced = item.id();
+      if (lacks) note_unplaced(item, goal);
       // A replica that has no replacement stays.
       const ReplicaList planned = planned_replicas(*item.row);
       for (const PartitionReplica& replica : planned) {
@@ -264,6 +264,20 @@ class ReplicaPlanner {
       if (!lacks || goal.size() != planned.size() || needs_copy(item, goal))
         start(item, std::move(goal), item.reason);
     }
+  }
+
+  void note_unplaced(const Item& item, const ReplicaList& goal) {
+    if (plan_.unplaced++ == 0) plan_.first_unplaced = item.id();
+    const Assignment& row = *item.row;
+    const auto leaving = std::ranges::find_if(row.replicas, [&](const PartitionReplica& r) {
+      return entry_on(goal, r.node) == nullptr && !is_untroubled(r);
+    });
+    const std::string& from = leaving != row.replicas.end() ? leaving->node : row.owner_node;
+    std::optional<Misfit> misfit = misfit_of(state_, limits_, item.id(), from);
+    if (!misfit) return;
+    if (plan_.misfits.empty() && row.used && !misfit->bytes)
+      plan_.sizes_wanted.push_back(item.id());
+    plan_.misfits.push_back(std::move(*misfit));
   }
 
   // Hand-overs wait for the copies, which change the owners too.

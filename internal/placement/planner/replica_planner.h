@@ -38,6 +38,7 @@ struct ReplicaPlan {
   // The partitions that need a replica for which no node has room, and the first of them.
   std::size_t unplaced = 0;
   TopicPartition first_unplaced = {};
+  std::vector<Misfit> misfits = {};  // those of them that more room would help
 };
 
 // Plans nothing below kReplicaMovesFeatureLevel. The replacements of lost replicas have

@@ -19,6 +19,8 @@ struct Surveyed {
   SizeEstimates sizes;
   // By (node, disk): what fits below the node's moves.max_disk_percent.
   std::map<std::pair<std::string, std::string>, std::uint64_t> free_bytes;
+  // The sizes of the partitions that have finished work, without what can certainly be freed.
+  std::map<TopicPartition, std::uint64_t> least_sizes;
 };
 
 class SizeSurvey {

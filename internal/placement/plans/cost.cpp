@@ -7,6 +7,7 @@
 #include <tuple>
 #include <unordered_map>
 
+#include "internal/core/model/disks/disk_space.h"
 #include "internal/placement/plans/resolve.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -300,14 +301,14 @@ class Estimator {
     for (const MoveCost& move : cost_.moves) {
       freed[{move.from, move.from_disk}] += move.bytes.value_or(0);
     }
-    const std::uint64_t kept_percent = 100 - std::min<std::uint64_t>(layout_.max_disk_percent, 100);
     std::map<std::string_view, std::vector<std::uint64_t>> room;
     for (const LayoutMember& member : layout_.members) {
       if (std::ranges::count(member.disks, 0U, &LayoutDisk::total_bytes) > 0) continue;
       for (const LayoutDisk& disk : member.disks) {
         const std::uint64_t free =
-            disk.draining ? 0 : disk.free_bytes + freed[{member.id, disk.id}];
-        room[member.id].push_back(free - std::min(free, disk.total_bytes / 100 * kept_percent));
+            disk.draining ? 0 : disk.free_bytes + disk.freeable_bytes + freed[{member.id, disk.id}];
+        room[member.id].push_back(
+            free - std::min(free, kept_from_copies(disk.total_bytes, layout_.max_disk_percent)));
       }
     }
     return room;

@@ -36,6 +36,7 @@ void describe(LayoutDisk& d, json::Table& f) {
   f.optional("path", d.path);
   f.optional("total_bytes", d.total_bytes);
   f.optional("free_bytes", d.free_bytes);
+  f.optional("freeable_bytes", d.freeable_bytes);
   f.optional("draining", d.draining);
 }
 
@@ -199,6 +200,7 @@ void describe(PartitionSize& s, json::Table& f) {
   describe(s.partition, f);
   f("bytes", s.bytes);
   f.optional("write_bytes_per_second", s.write_bytes_per_second);
+  f.optional("freeable_bytes", s.freeable_bytes);
 }
 
 void describe(NodeUsage& u, json::Table& f) {

@@ -28,6 +28,7 @@ struct LayoutDisk {
   std::uint64_t total_bytes = 0;  // 0: unknown or no ?sizes=true; then free_bytes is unknown too
   std::uint64_t free_bytes = 0;
   bool draining = false;
+  std::uint64_t freeable_bytes = 0;  // finished work that would be freed to make room
   friend bool operator==(const LayoutDisk&, const LayoutDisk&) = default;
 };
 
@@ -227,6 +228,7 @@ struct PartitionSize {
   TopicPartition partition;
   std::uint64_t bytes = 0;
   std::uint64_t write_bytes_per_second = 0;
+  std::uint64_t freeable_bytes = 0;  // of `bytes`
   friend bool operator==(const PartitionSize&, const PartitionSize&) = default;
 };
 struct NodeUsage {

@@ -114,6 +114,7 @@ void add_usage(Layout& layout, LayoutMember& member, const NodeUsage& usage) {
     if (disk == member.disks.end()) continue;
     disk->total_bytes = reported.total_bytes;
     disk->free_bytes = reported.free_bytes;
+    disk->freeable_bytes = reported.freeable_bytes;
   }
   for (const PartitionSize& size : usage.partitions) {
     const auto topic =

@@ -63,6 +63,8 @@ void Service::add_routes(peer::Server& server, const ingress::Ingress& wal,
                  return serve_write(std::move(from.node_id), std::move(request.body));
                },
                {.body_bytes_max = peer::call_bytes_max(peer::Lane::replica)});
+  server.route(cat("POST ", kRoomPath), peer::Lane::replica,
+               [this](const peer::Sender&, const http::Request&) { return serve_room(); });
   server.route(cat("POST ", kClaimPath), {peer::Lane::control, peer::Lane::replica},
                [&wal](const peer::Sender&, http::Request request) {
                  return serve_claim(&wal, std::move(request.body));
@@ -105,6 +107,12 @@ Task<http::Response> Service::serve_write(std::string source, std::string body) 
   http::Response response;
   response.status = 204;
   co_return response;
+}
+
+Task<http::Response> Service::serve_room() {
+  if (const Result<void> admitted = admit_(); !admitted) co_return refusal_of(admitted.error());
+  const Result<std::uint64_t> room = co_await store_.room();
+  co_return room ? http::json_response(200, cat(room.value())) : refusal_of(room.error());
 }
 
 Task<void> Service::open_store() {

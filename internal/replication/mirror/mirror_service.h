@@ -56,6 +56,7 @@ class Service {
   };
 
   Task<http::Response> serve_write(std::string source, std::string body);
+  Task<http::Response> serve_room();
   Task<void> open_store();
   Task<void> watch_stream(Store::Stream& stream);
   Task<ingress::Claim> ask_source(const Store::Stream& stream, Watch& watch);

@@ -118,7 +118,8 @@ Sender::Sender(Env& env, std::string node_id, metastore::Proposer& metastore, pe
       extra_writes_(registry.counter("narad_mirror_extra_writes_total")),
       unconfirmed_(registry.counter("narad_mirror_unconfirmed_records_total")),
       window_changed_(env),
-      tasks_(env) {}
+      tasks_(env),
+      doubted_(env, caller, tasks_) {}
 
 bool Sender::holds_back(const Message& message, std::uint64_t staged_bytes) const {
   const auto is_full = [=](const Flow& flow) {
@@ -128,6 +129,27 @@ bool Sender::holds_back(const Message& message, std::uint64_t staged_bytes) cons
   const std::uint32_t needed =
       mirrors_needed(*metastore_.view(), message.topic, message.incarnation);
   return needed > 0 && is_full(flows_.at(needed));
+}
+
+bool Sender::is_in_doubt(const Message& message) const {
+  if (doubted_.size() == 0) return false;
+  const metastore::ViewPtr view = metastore_.view();
+  const std::uint32_t needed = mirrors_needed(*view, message.topic, message.incarnation);
+  return needed > 0 && view->members.size() <= needed + doubted_.size();
+}
+
+Task<Result<void>> Sender::find_room(std::span<const MessagePtr> messages) {
+  const Message& first = *messages.front();
+  const std::uint32_t needed = mirrors_needed(*metastore_.view(), first.topic, first.incarnation);
+  const std::vector<std::string> nodes = candidates();
+  const DoubtedMirrors::Wanted wanted{needed, usual_write_bytes(messages), kRetryFor,
+                                      kWriteDeadline};
+  const Result<void> found = co_await doubted_.find_room(nodes, wanted);
+  if (found) co_return ok();
+  co_return Error(Errc::unavailable,
+                  cat("the topic's min_in_sync needs the message on ",
+                      counted(needed, "other node"), ", but too few can take it (",
+                      found.error().text(), "). It was not stored; retry later"));
 }
 
 std::shared_ptr<ingress::GroupCopies> Sender::send(OriginId origin, Sequence first,
@@ -242,10 +264,12 @@ Task<void> Sender::write_to(std::shared_ptr<Part> part, std::string node) {
   writing_bytes_[node] -= part->body.size();
   if (answer && answer.value().status == 204) {
     part->confirmed.insert(node);
+    doubted_.note_room(node, part->body.size());
   } else {
     const Error why = answer ? wire::decode_error(answer.value().body) : answer.error();
     part->last_error = cat(node, ": ", why.text());
     part->failed.insert(node);
+    doubted_.note_failure(node, part->body.size(), why);
     failed_at_[node] = env_.clock.mono();
   }
   part->answered.notify_all();

@@ -10,6 +10,7 @@
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/cluster/peer/peers.h"
 #include "internal/messages/ingress/mirroring.h"
+#include "internal/replication/mirror/doubted_mirrors.h"
 #include "internal/replication/mirror/rules.h"
 #include "pkg/async/task_group.h"
 #include "pkg/metrics/registry.h"
@@ -28,6 +29,8 @@ class Sender final : public ingress::Mirrors {
 
   bool holds_back(const Message& message, std::uint64_t staged_bytes) const override;
   Event& window_changed() override { return window_changed_; }
+  bool is_in_doubt(const Message& message) const override;
+  Task<Result<void>> find_room(std::span<const MessagePtr> messages) override;
   std::shared_ptr<ingress::GroupCopies> send(OriginId origin, Sequence first,
                                              std::span<const MessagePtr> messages) override;
   // Ends all calls. Copies that are not confirmed by then fail.
@@ -58,6 +61,7 @@ class Sender final : public ingress::Mirrors {
   std::array<Flow, kReplicationFactorMax> flows_;       // by that number
   Event window_changed_;
   TaskGroup tasks_;
+  DoubtedMirrors doubted_;
 };
 
 }  // namespace narad::mirror

@@ -10,7 +10,6 @@
 namespace narad::mirror {
 namespace {
 
-constexpr std::uint64_t kWaitingBytesMax = 128u << 20;
 constexpr std::uint64_t kStoredBytesMax = 1u << 30;  // a larger file is not ours
 constexpr Nanos kDiskRetry = std::chrono::seconds(1);
 
@@ -72,6 +71,24 @@ Result<std::shared_ptr<File>> append_records(FileSystem& fs, const Append& appen
     NARAD_TRY(fs.sync_dir(directory));
   }
   return handle;
+}
+
+Result<std::uint64_t> room_in(FileSystem& fs, const std::string& directory, bool tries_write) {
+  NARAD_TRY(make_directories(fs, directory));
+  NARAD_TRY(const DiskSpace space, fs.space(directory));
+  const DiskRoom disk{space.total, space.available};
+  if (!disk.admits(kZeroStep + 1)) return disk.refusal(directory);
+  if (tries_write) {
+    const std::string path = join_path(directory, "probe.mirror.tmp");
+    // Proof: the file has no content.
+    (void)fs.remove(path);
+    NARAD_TRY(const auto file, fs.open(path, OpenMode::create_new));
+    NARAD_TRY(write_all(*file, Bytes(1), 0));
+    NARAD_TRY(file->datasync());
+    // Proof: likewise.
+    (void)fs.remove(path);
+  }
+  return disk.spare() - kZeroStep;
 }
 
 struct Indexed {
@@ -166,15 +183,33 @@ std::vector<std::string> Store::sources() const {
   return nodes;
 }
 
-Task<Result<void>> Store::write(std::string source, std::string body) {
-  if (!open_ || tasks_.stopping()) co_return Error(Errc::unavailable, "its mirror is not open");
-  if (failure_ && env_.clock.mono() < retry_at_) co_return *failure_;
-  if (bytes_ + waiting_bytes_ + body.size() + kZeroStep > options_.bytes_max) {
-    co_return Error(Errc::unavailable, cat("it mirrors ", format_bytes(bytes_),
-                                           ", and replication.mirror_max_bytes is ",
-                                           format_bytes(options_.bytes_max)));
+Result<void> Store::admit(std::uint64_t bytes) const {
+  if (!open_ || tasks_.stopping()) return Error(Errc::unavailable, "its mirror is not open");
+  if (bytes_ + waiting_bytes_ + bytes + kZeroStep > options_.bytes_max) {
+    return Error(Errc::unavailable,
+                 cat("it mirrors ", format_bytes(bytes_), ", and replication.mirror_max_bytes is ",
+                     format_bytes(options_.bytes_max)));
   }
-  if (waiting_bytes_ > kWaitingBytesMax) co_return Error(Errc::unavailable, "its disk is too slow");
+  if (waiting_bytes_ > options_.waiting_bytes_max)
+    return Error(Errc::unavailable, "its disk is too slow");
+  return ok();
+}
+
+Task<Result<std::uint64_t>> Store::room() {
+  NARAD_CO_TRY(admit(1));
+  const std::uint64_t below_limit = options_.bytes_max - bytes_ - waiting_bytes_ - kZeroStep;
+  auto job = [&fs = env_.fs, directory = options_.directory, tries_write = failure_.has_value()] {
+    return room_in(fs, directory, tries_write);
+  };
+  const Mutex::Guard turn = co_await probing_.lock();
+  NARAD_CO_TRY(const std::uint64_t on_disk, co_await blocking(env_, "mirror room", std::move(job)));
+  retry_at_ = Nanos(0);
+  co_return std::min(below_limit, on_disk);
+}
+
+Task<Result<void>> Store::write(std::string source, std::string body) {
+  NARAD_CO_TRY(admit(body.size()));
+  if (failure_ && env_.clock.mono() < retry_at_) co_return *failure_;
   Contents contents;
   const RecordVisitor count = [&contents](const ingress::Frame& f, ByteView) { contents.add(f); };
   NARAD_CO_TRY(const Write decoded, decode_write(body, count));

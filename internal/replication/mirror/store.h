@@ -20,7 +20,8 @@ namespace narad::mirror {
 struct StoreOptions {
   std::string directory;  // created by the first write
   std::uint64_t bytes_max = 10ull << 30;
-  std::uint64_t file_bytes = 8u << 20;  // a file takes no more writes at this size
+  std::uint64_t file_bytes = 8u << 20;            // a file takes no more writes at this size
+  std::uint64_t waiting_bytes_max = 128U << 20U;  // in memory; a further write is refused
 };
 
 struct StoredFile {
@@ -65,6 +66,8 @@ class Store {
   // Makes the records in the body of a write durable. Fails with invalid_argument if the body is
   // malformed, and with another code if there is no space or the disk fails.
   Task<Result<void>> write(std::string source, std::string body);
+  // Returns the size of the largest write that would succeed now. Fails if none would.
+  Task<Result<std::uint64_t>> room();
 
   // Reads the contents of a file of an earlier process.
   Task<Result<void>> index(Stream& stream, StoredFilePtr file);
@@ -82,12 +85,15 @@ class Store {
   std::uint64_t records() const;
 
  private:
+  // Returns the error for a write that the store's own state and limits do not admit.
+  Result<void> admit(std::uint64_t bytes) const;
   Stream& stream_of(OriginId origin);
   Task<void> write_batches(Stream& stream);
   Task<Result<void>> write_batch(Stream& stream, std::shared_ptr<Batch> batch);
   void resize(StoredFile& file, std::uint64_t bytes);
 
   Env& env_;
+  Mutex probing_{env_};
   const StoreOptions options_;
   const std::function<void(Stream&)> on_stream_;
   bool open_ = false;

@@ -253,6 +253,9 @@ Task<Result<ReplicaState>> Followers::state(std::string caller, ReplicaRef ref) 
 Task<Result<ReplicaState>> Followers::append(std::string caller, AppendCall call) {
   NARAD_CO_TRY(const auto lock, co_await admit(caller, call.to));
   auto guard = co_await lock->lock();
+  if (call.chunk && call.chunk->from == seglog::Position{call.oldest, 0, call.oldest} &&
+      context_.options.make_room)
+    co_await context_.options.make_room(call.to.id);
   const std::size_t bytes = call.chunk ? call.chunk->bytes.size() : 0;
   if (const std::int64_t now = context_.env.clock.wall_millis().value();
       call.chunk && call.chunk_age_ms != 0 && std::cmp_less(call.chunk_age_ms, now)) {
@@ -416,6 +419,7 @@ Task<Result<void>> Followers::write_chunk(const storage::Pin& pin,
                                           std::shared_ptr<const seglog::Chunk> chunk,
                                           datadir::DiskReserve* lender, bool& is_only_full) {
   const auto must_reopen = std::make_shared<bool>(false);
+  const std::uint64_t bytes = chunk->bytes.size();
   Partition::LogJob append = [chunk = std::move(chunk), lender, directory = pin->log->directory(),
                               must_reopen](seglog::SegmentedLog& files) -> Result<void> {
     *must_reopen = files.must_reopen();
@@ -423,7 +427,10 @@ Task<Result<void>> Followers::write_chunk(const storage::Pin& pin,
       return Error::system(ENOSPC, cat("write to ", directory));
     return files.append_chunk(*chunk);
   };
+  const Nanos began = context_.env.clock.mono();
   const Result<void> appended = co_await pin->log->with_log("follower append", std::move(append));
+  if (appended && context_.options.timed)
+    context_.options.timed(pin->id, context_.env.clock.mono() - began, bytes);
   if (appended) co_return ok();
   if (!pin->log->closed()) context_.note_write_failure(pin->id);
   if (*must_reopen) co_await context_.partitions.close_vanished(pin.shared());

@@ -407,8 +407,8 @@ void Partition::publish_group(WrittenGroup group) {
   const seglog::StagedFrames& staged = log_->staged_frames();
   if (staged.bytes > 0) usual_sync_ += (staged.sync_took - usual_sync_) / 4;
   if (options_.timed && staged.bytes > 0) {
-    options_.timed(name(), DiskWork::write, staged.write_took);
-    options_.timed(name(), DiskWork::sync, staged.sync_took);
+    options_.timed(name(), DiskWork::write, staged.write_took, staged.bytes);
+    options_.timed(name(), DiskWork::sync, staged.sync_took, staged.bytes);
   }
   log_->publish();
   take_log_state();
@@ -529,7 +529,7 @@ Task<void> Partition::maintain() {
     auto written = co_await blocking(env_, "partition.hwm", std::move(persist));
     if (options_.timed) {
       options_.timed(name(), written ? DiskWork::hwm : DiskWork::hwm_failed,
-                     env_.clock.mono() - now);
+                     env_.clock.mono() - now, 0);
     }
     hwm_due_at_latest_.reset();
     hwm_due_.reset();  // set again below if it is still behind

@@ -79,8 +79,9 @@ class WriteObserver {
 using SegmentRepair = std::function<Task<Result<bool>>(const TopicPartition&, Offset segment)>;
 
 enum class DiskWork : std::uint8_t { write, sync, hwm, hwm_failed };
-// Receives, on the loop, the disk latency of each group commit and each write of the `hwm` file.
-using DiskTimer = std::function<void(const TopicPartition&, DiskWork, Nanos)>;
+// Receives, on the loop, the disk latency of each group commit and each write of the `hwm` file,
+// with the bytes of the commit.
+using DiskTimer = std::function<void(const TopicPartition&, DiskWork, Nanos, std::uint64_t)>;
 
 struct PartitionOptions {
   std::string directory;  // must exist, unless create_if_missing is set

@@ -101,7 +101,7 @@ TrustedClock::Reading ClockWatch::now() const {
 Task<void> ClockWatch::run(std::function<void()> stepped) {
   for (;;) {
     co_await sleep_for(env_, kClockTick);
-    if (!trusted() && alone_()) co_await take_confirmation();
+    if (!trusted() && (alone_() || !clock_.vouches(checked_))) co_await take_confirmation();
     if (std::exchange(stepped_, false)) stepped();
     co_await remember();
   }
@@ -117,12 +117,16 @@ Task<void> ClockWatch::take_confirmation() {
             std::chrono::milliseconds(std::clamp<std::int64_t>(file.mtime.value(), 0, kMillisMax)));
       });
   // A file from before a step of the clock confirms another time.
-  if (!created || trusted() || !alone_() ||
+  if (!created || trusted() ||
       std::chrono::abs(checked_.wall - created.value()) > kConfirmationAgeMax)
     co_return;
   // The confirmation stands for the day of doubt, and has the same effect on the ages of files.
   constexpr Nanos kDay = TrustedClock::kDoubtMax;
-  (void)clock_.check({checked_.steady + kDay, checked_.wall + kDay, checked_.correction}, true);
+  if (alone_()) {
+    (void)clock_.check({checked_.steady + kDay, checked_.wall + kDay, checked_.correction}, true);
+  } else {
+    clock_.confirm();
+  }
   check_clocks();
   stepped_ = true;
   write_due_ = Nanos::min();

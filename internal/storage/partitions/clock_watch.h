@@ -1,7 +1,7 @@
 #pragma once
 // Connects TrustedClock to this node. It feeds in the leader's time and the state that the previous
 // process saved in the `clock` file, saves that state again, and logs when the wall clock loses or
-// regains trust. On a single node, it does the same for ClockJumps, and takes an operator's
+// regains trust. On a single node, it does the same for ClockJumps. It also takes an operator's
 // confirmation of the clock. Owned by the node; runs on its event loop.
 #include <functional>
 #include <optional>
@@ -75,7 +75,7 @@ class ClockWatch final : public ClockGuard {
   void follow_jumps(TrustedClock::Reading last, bool alone);
   // Whether the file lacks a change of `jumps_` that it may hold.
   bool has_unsaved_jumps() const;
-  // Ends a single node's doubt if an operator has just created the file that confirms its clock.
+  // Ends this node's own doubt if an operator has just created the file that confirms its clock.
   Task<void> take_confirmation();
 
   Env& env_;

@@ -25,8 +25,8 @@ std::vector<DiskProbe> DiskHealth::probes(bool writes) {
   std::vector<DiskProbe> out;
   for (const datadir::Disk& disk : data_.disks()) {
     if (!disk.missing.empty()) continue;
-    out.push_back(
-        {disk, std::move(topics[&disk]), disks_[disk.id].found.fault, writes, max_disk_percent_});
+    out.push_back({disk, std::move(topics[&disk]), disks_[disk.id].found.fault, writes,
+                   max_disk_percent_, freeable(disk.id)});
   }
   return out;
 }

@@ -41,6 +41,16 @@ class DiskHealth {
 
   std::uint32_t max_disk_percent() const { return max_disk_percent_; }
 
+  // The bytes of finished work that would certainly be freed if a copy needed their space. They
+  // count as room.
+  void set_freeable(std::map<std::string, std::uint64_t> by_disk) {
+    freeable_ = std::move(by_disk);
+  }
+  std::uint64_t freeable(const std::string& disk_id) const {
+    const auto at = freeable_.find(disk_id);
+    return at != freeable_.end() ? at->second : 0;
+  }
+
   // Returns the fault of a disk, or an empty string.
   std::string_view fault(const std::string& disk_id) const;
   // Returns the fault of each disk that the node registers, in order, or nothing if all are
@@ -79,6 +89,7 @@ class DiskHealth {
   std::map<std::string, Known> disks_;  // by id
   bool node_failing_ = false;
   std::set<std::string> stalled_;
+  std::map<std::string, std::uint64_t> freeable_;
   // The last result of data_dir_replaced(), for this version of the assignments and number of
   // disks.
   mutable bool replaced_ = false;

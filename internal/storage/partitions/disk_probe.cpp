@@ -62,14 +62,14 @@ bool lacks_all_topics(FileSystem& fs, const DiskProbe& probe) {
 }  // namespace
 
 std::string_view fault_of_space(const DiskSpace& space, std::uint32_t max_disk_percent,
-                                std::string_view fault_before) {
+                                std::string_view fault_before, std::uint64_t freeable) {
   const std::uint64_t percent = space.total / 100;
   const bool was_full = fault_before == disk_fault::kFull;
   const std::uint64_t least = std::min(kFullBelowBytes, percent * kFullBelowPercent);
   if (space.available < (was_full ? 2 * least : least)) return disk_fault::kFull;
   if (max_disk_percent >= 100) return {};
   const std::uint64_t margin = was_full || fault_before == disk_fault::kNearlyFull ? 1 : 0;
-  const bool above = space.available < percent * (100 - max_disk_percent + margin);
+  const bool above = space.available + freeable < percent * (100 - max_disk_percent + margin);
   return above ? disk_fault::kNearlyFull : std::string_view();
 }
 
@@ -98,7 +98,8 @@ DiskFinding probe_disk(FileSystem& fs, const DiskProbe& probe) {
   found.top_is_read_only = !opened && opened.error().os_errno() == EROFS;
   if (!found.fault.empty()) return found;
   if (const auto space = fs.space(topics)) {
-    found.fault = fault_of_space(space.value(), probe.max_disk_percent, probe.fault_before);
+    found.fault =
+        fault_of_space(space.value(), probe.max_disk_percent, probe.fault_before, probe.freeable);
   }
   return found;
 }

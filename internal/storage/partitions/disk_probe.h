@@ -16,6 +16,7 @@ struct DiskProbe {
   std::string_view fault_before;         // what the previous probe found
   bool writes = false;                   // try a write even if nothing suggests a fault
   std::uint32_t max_disk_percent = 100;  // moves.max_disk_percent
+  std::uint64_t freeable = 0;            // DiskHealth::freeable()
 };
 
 struct DiskFinding {
@@ -30,8 +31,9 @@ struct DiskFinding {
 DiskFinding probe_disk(FileSystem& fs, const DiskProbe& probe);
 
 // Returns `full`, `nearly_full` or an empty string. A disk keeps either fault until it is a little
-// below the threshold, so that the fault does not come and go with every write.
+// below the threshold, so that the fault does not come and go with every write. `freeable`
+// bytes keep a disk from being nearly full.
 std::string_view fault_of_space(const DiskSpace& space, std::uint32_t max_disk_percent,
-                                std::string_view fault_before);
+                                std::string_view fault_before, std::uint64_t freeable = 0);
 
 }  // namespace narad::storage

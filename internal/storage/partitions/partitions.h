@@ -124,8 +124,9 @@ struct PartitionsOptions {
   std::size_t cache_bytes = 128u << 20;        // of recent records, of all partitions together
   // For the deduplication ids and the keys of all partitions. The ids get three quarters.
   std::uint64_t ordering_bytes = 512u << 20;
-  std::uint64_t fair_bytes = 256u << 20;  // for the waiting messages of fair topics
-  std::uint32_t max_disk_percent = 100;   // above it, a disk is nearly full
+  std::uint64_t fair_bytes = 256u << 20;    // for the waiting messages of fair topics
+  std::uint64_t reason_bytes = 64U << 20U;  // for the reasons of nacks
+  std::uint32_t max_disk_percent = 100;     // above it, a disk is nearly full
   // Returns the current limit on open partitions. Idle ones are closed to stay within it. Empty: no
   // limit.
   std::function<std::uint64_t()> open_max;
@@ -438,7 +439,7 @@ class Partitions {
   const std::shared_ptr<MemoryBudget> fair_memory_ =
       std::make_shared<MemoryBudget>(MemoryBudget{options_.fair_bytes});
   const std::shared_ptr<MemoryBudget> reason_memory_ =
-      std::make_shared<MemoryBudget>(MemoryBudget{64U << 20U});
+      std::make_shared<MemoryBudget>(MemoryBudget{options_.reason_bytes});
   std::map<TopicPartition, std::shared_ptr<OpenPartition>> open_;
   std::map<std::string, std::shared_ptr<TopicSlot>> topics_;
   std::size_t forget_at_ = kTopicsKept;

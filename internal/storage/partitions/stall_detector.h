@@ -27,6 +27,8 @@ class StallDetector {
 
   // A stall lasts until a probe ends in time, so a very slow volume does not come and go.
   bool is_stalled(std::size_t directory) const;
+  // Returns the first directory on the same volume. Only that one is probed.
+  std::size_t first_on_volume(std::size_t directory) const;
   void check_invariants() const;
 
  private:
@@ -37,8 +39,6 @@ class StallDetector {
     int ticks = 0;  // since the probe was ordered or a write finished, whichever is later
     bool stalled = false;
   };
-  // Returns the first directory on the same volume. Only that one is probed.
-  std::size_t first_on_volume(std::size_t directory) const;
 
   std::vector<Directory> directories_;
 };

@@ -62,11 +62,12 @@ std::vector<std::string> new_volumes_in(FileSystem& fs, const std::string& topic
 }  // namespace
 
 StallWatch::StallWatch(Env& env, Partitions& partitions, metastore::Proposer& metastore,
-                       std::function<void()> on_change)
+                       std::function<void()> on_change, OnTimed on_timed)
     : env_(env),
       partitions_(partitions),
       metastore_(metastore),
       on_change_(std::move(on_change)),
+      on_timed_(std::move(on_timed)),
       tasks_(env) {
   add_new_directories();
   wal_ = directories_.size();
@@ -112,24 +113,36 @@ void StallWatch::add_new_directories() {
   }
 }
 
-void StallWatch::on_wal_written() { detector_.on_written(wal_); }
+void StallWatch::on_written(std::size_t index, Nanos took, std::uint64_t bytes) {
+  detector_.on_written(index);
+  directories_[detector_.first_on_volume(index)].syncs.add(took, bytes);
+}
 
-void StallWatch::on_committed(const TopicPartition& partition) {
+void StallWatch::end_period() {
+  for (std::size_t i = 0; i < directories_.size(); ++i) {
+    directories_[i].syncs.end_period();
+    if (detector_.first_on_volume(i) == i)
+      on_timed_(directories_[i].path, directories_[i].syncs.slow_for());
+  }
+}
+
+void StallWatch::on_log_written(const TopicPartition& partition, Nanos took, std::uint64_t bytes) {
   const auto open = partitions_.find_replica(partition);
   if (!open) return;
   if (!topic_volumes_.empty()) {
     const auto own = topic_volumes_.find({open->disk, partition.topic});
-    if (own != topic_volumes_.end()) return detector_.on_written(own->second);
+    if (own != topic_volumes_.end()) return on_written(own->second, took, bytes);
   }
   for (std::size_t i = 0; i < directories_.size(); ++i) {
     // The first directory of each disk is its `topics/`.
-    if (directories_[i].disk == open->disk) return detector_.on_written(i);
+    if (directories_[i].disk == open->disk) return on_written(i, took, bytes);
   }
 }
 
 Task<void> StallWatch::run() {
-  for (;;) {
+  for (std::int64_t tick = 1;; ++tick) {
     co_await sleep_for(env_, kStallTick);
+    if (tick % (SlowSyncs::kPeriod / kStallTick) == 0) end_period();
     add_new_directories();
     for (std::size_t i = 0; i < directories_.size(); ++i) {
       const auto& started = directories_[i].probe_started;
@@ -147,11 +160,13 @@ Task<void> StallWatch::probe(std::size_t index) {
     *directory.probe_started = true;
     return touch_directory(fs, directory.path, now);
   };
+  const Nanos began = env_.clock.mono();
   const auto volume = co_await blocking(env_, "stall probe", std::move(job));
   directories_[index].probe_started.reset();
   if (detector_.is_stalled(index) && !std::exchange(responds_, true))
     responded_at_ = env_.clock.mono();
   detector_.on_probe_ended(index, volume);
+  directories_[detector_.first_on_volume(index)].syncs.add(env_.clock.mono() - began, 0);
 }
 
 void StallWatch::publish() {

@@ -1,8 +1,9 @@
 #pragma once
 // StallWatch finds the disks that have stopped finishing writes, and tells DiskHealth. The other
 // checks cannot, because they hang too. It runs StallDetector for `topics/` of each disk, the
-// ingress WAL, the metastore, and each topic whose directory is a volume of its own. Owned by the
-// node; runs on its event loop. Nothing here survives a restart.
+// ingress WAL, the metastore, and each topic whose directory is a volume of its own. It also times
+// the syncs of each volume (slow_syncs.h). Owned by the node; runs on its event loop. Nothing here
+// survives a restart.
 //
 // One stalled disk takes the whole node out of service. A job that hangs on it cannot be cancelled,
 // and its task holds locks that the partitions on the other disks need too.
@@ -15,6 +16,7 @@
 #include <vector>
 
 #include "internal/storage/partitions/partitions.h"
+#include "internal/storage/partitions/slow_syncs.h"
 #include "internal/storage/partitions/stall_detector.h"
 #include "pkg/async/task_group.h"
 
@@ -23,15 +25,16 @@ namespace narad::storage {
 class StallWatch {
  public:
   // The referenced objects must outlive this one. `on_change` is called when a stall begins or
-  // ends.
+  // ends. `on_timed` gets a directory on each volume every few seconds, with SlowSyncs::slow_for().
+  using OnTimed = std::function<void(const std::string& path, Nanos slow_for)>;
   StallWatch(Env& env, Partitions& partitions, metastore::Proposer& metastore,
-             std::function<void()> on_change);
+             std::function<void()> on_change, OnTimed on_timed);
   void start();
   Task<void> stop() { return tasks_.stop(); }
 
   // A finished write shows that its volume is at most busy, and saves a probe.
-  void on_wal_written();
-  void on_committed(const TopicPartition& partition);
+  void on_wal_written(Nanos took, std::uint64_t bytes) { on_written(wal_, took, bytes); }
+  void on_log_written(const TopicPartition& partition, Nanos took, std::uint64_t bytes);
 
   // Whether clients should use other nodes: a disk is stalled, and another member
   // can serve, as far as this node knows. May be called on any thread.
@@ -48,11 +51,14 @@ class StallWatch {
     std::string path;
     std::string disk;                                       // id
     std::shared_ptr<std::atomic<bool>> probe_started = {};  // null without a probe
+    SlowSyncs syncs = {};  // of its volume, if it is the first directory there
   };
   Task<void> run();
   Task<void> probe(std::size_t index);
   Task<void> find_topic_volumes();
   void add_new_directories();
+  void on_written(std::size_t index, Nanos took, std::uint64_t bytes);
+  void end_period();
   void publish();
   bool others_can_serve() const;
 
@@ -60,6 +66,7 @@ class StallWatch {
   Partitions& partitions_;
   metastore::Proposer& metastore_;
   const std::function<void()> on_change_;
+  const OnTimed on_timed_;
   std::vector<Directory> directories_;  // in the order of detector_
   std::size_t wal_ = 0;                 // its index
   // The indexes of the topics' own volumes, by disk and topic.

@@ -77,6 +77,10 @@ class TrustedClock {
   // Makes the wall clock the reference. REQUIRES: the node has no data that could expire too early.
   void believe(Reading now);
 
+  // An operator's word stands for the day of doubt. A member then vouches for its clock, and still
+  // trusts it only once most members agree.
+  void confirm() { doubted_ = kDoubtMax; }
+
   // Returns true if the wall clock may expire data now. Call it every few seconds; the next call
   // detects a clock step. `alone` means that there is no other member to report the time.
   bool check(Reading now, bool alone);

@@ -29,6 +29,7 @@ ClusterStore::ClusterStore(Env& env, std::unique_ptr<objstore::Store> store,
       metastore_(metastore),
       registry_(registry),
       read_only_(options.read_only),
+      keeps_segments_in_doubt_(options.keeps_segments_in_doubt),
       lifecycle_{.ignored = options.ignored_rules} {
   if (!store_) return;
   // The series exist from the start, so that their first increase shows in a rate.
@@ -125,31 +126,36 @@ Task<Result<void>> ClusterStore::refresh_rules() {
 Task<Result<ClusterStore::Examined>> ClusterStore::examine(std::string key, UnixMillis created) {
   NARAD_CO_TRY(const objstore::Head object, co_await head(key));
   NARAD_CO_TRY(co_await refresh_rules());
-  Examined found{object.bytes,
-                 lifecycle_.expiry_of({key, object.bytes}, created, object.announced)};
-  if (!found.expiry) co_return found;
-  if (expiry_rule().empty()) {
+  const auto expiry = lifecycle_.expiry_of({key, object.bytes}, created, object.announced);
+  const auto doubt = lifecycle_.doubt_of({key, object.bytes}, created, object.announced);
+  if (expiry && expiring_.text.empty()) {
     // Operator: Remove `rule`: the messages may exist nowhere else.
     // See [bucket rules](operate/tiering.md#bucket-rules).
     NARAD_LOG_WARN(env_.log, "a lifecycle rule of the bucket deletes or archives objects",
-                   {"key", key}, {"rule", found.expiry->text()});
+                   {"key", key}, {"rule", expiry->text()});
   }
-  expiry_rule_ = cat("the store says of an object that ", found.expiry->text());
-  expiring_key_ = key;
-  expiring_created_ = created;
-  co_return found;
+  const auto note = [&](Notice& notice, const std::optional<objstore::Expiry>& found) {
+    if (found) notice = {cat("the store says of an object that ", found->text()), key, created};
+    if (!found && notice.key == key) notice = {};
+  };
+  note(expiring_, expiry);
+  note(doubted_, doubt);
+  const bool doubt_counts =
+      keeps_segments_in_doubt_ && doubt && (!expiry || doubt->at < expiry->at);
+  co_return Examined{object.bytes, doubt_counts ? doubt : expiry, object.may_be_archived()};
 }
 
 Task<void> ClusterStore::recheck_expiry_rule() {
-  if (expiry_rule_.empty()) {
-    if (env_.clock.mono() >= rules_valid_until_)
-      (void)co_await examine(marker_key(metastore_.view()->store_id), env_.clock.wall_millis());
-    co_return;
+  const bool are_rules_due = env_.clock.mono() >= rules_valid_until_;
+  if (are_rules_due && expiring_.text.empty())
+    (void)co_await examine(marker_key(metastore_.view()->store_id), env_.clock.wall_millis());
+  for (Notice* notice : {&expiring_, &doubted_}) {
+    // A doubt may last for ever, so it costs no more requests than the rules do.
+    if (notice->text.empty() || (notice == &doubted_ && !are_rules_due)) continue;
+    const std::string key = notice->key;
+    const auto found = co_await examine(key, notice->created);
+    if (!found && found.error().code() == Errc::not_found && key == notice->key) *notice = {};
   }
-  const std::string key = expiring_key_;
-  const auto found = co_await examine(key, expiring_created_);
-  const bool has_ended = found ? !found.value().expiry : found.error().code() == Errc::not_found;
-  if (has_ended && key == expiring_key_) expiry_rule_.clear();
 }
 
 Task<Result<std::uint64_t>> ClusterStore::size_of(std::string key) {
@@ -199,10 +205,11 @@ Task<Result<ObjectIndex>> ClusterStore::get_index(std::string prefix, RemoteSegm
   }
   if (bytes.error().code() == Errc::not_found) co_return bytes.error();
   // A store refuses a range beyond the end of an object as it refuses many other requests.
-  const auto size = co_await size_of(key);
-  if (!size || size.value() == segment.object_bytes()) co_return bytes.error();
-  co_return store_error(Errc::data_loss, cat(key, " has ", size.value(), " bytes instead of ",
-                                             segment.object_bytes()));
+  const auto found = co_await head(key);
+  if (!found || found.value().bytes == segment.object_bytes() || found.value().may_be_archived())
+    co_return bytes.error();
+  co_return store_error(Errc::data_loss, cat(key, " has ", found.value().bytes,
+                                             " bytes instead of ", segment.object_bytes()));
 }
 
 Task<Result<std::string>> ClusterStore::get_chunk(std::string prefix, RemoteSegment segment,

@@ -49,12 +49,15 @@ class ClusterStore {
   struct Examined {
     std::uint64_t bytes = 0;
     std::optional<objstore::Expiry> expiry;
+    bool may_be_archived = false;
   };
   // Returns an object's size, and what the bucket's rules will do to it. The object was not written
   // before `created`.
   Task<Result<Examined>> examine(std::string key, UnixMillis created);
   // Describes a rule of the bucket that applies to an object, or returns an empty string.
-  const std::string& expiry_rule() const { return expiry_rule_; }
+  const std::string& expiry_rule() const { return expiring_.text; }
+  // The same for a storage class that is not known to stay readable.
+  const std::string& class_in_doubt() const { return doubted_.text; }
   // Forgets the rule if it no longer applies to that object. Otherwise looks for one now and then.
   Task<void> recheck_expiry_rule();
 
@@ -92,9 +95,13 @@ class ClusterStore {
   const bool read_only_;
   std::optional<Nanos> checked_at_;
   bool last_put_failed_ = false;
-  std::string expiry_rule_;
-  std::string expiring_key_;
-  UnixMillis expiring_created_{0};
+  // What the store has said about one object. `text` is empty if nothing is known.
+  struct Notice {
+    std::string text, key;
+    UnixMillis created{0};
+  };
+  Notice expiring_, doubted_;
+  const bool keeps_segments_in_doubt_;
   objstore::Lifecycle lifecycle_;
   Nanos rules_valid_until_{0};
   int rule_failures_ = 0;  // in a row

@@ -259,6 +259,9 @@ Task<Result<void>> Keeper::confirm(Place place, LocalLog local, ChainPtr chain, 
     if (!head && head.error().code() != Errc::not_found) co_return head.error();
     NARAD_CO_TRY(const bool restored, co_await upload_again(place, local, *segment));
     if (restored) continue;
+    if (head && head.value().may_be_archived)
+      co_return store_failure(
+          cat("the local segment of ", key, " stays, because the object may be archived"));
     NARAD_CO_TRY(co_await context_.store.given_up(prefix, {segment->base, segment->end},
                                                   cat(key, " is missing or has the wrong size")));
   }

@@ -246,6 +246,8 @@ std::vector<std::string> WriterWatch::troubles() const {
   }
   if (const std::string rule = context_.store.expiry_rule(); !rule.empty())
     lines.push_back("store rule: " + rule);
+  if (const std::string doubt = context_.store.class_in_doubt(); !doubt.empty())
+    lines.push_back("store class: " + doubt);
   return lines;
 }
 

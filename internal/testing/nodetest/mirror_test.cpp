@@ -69,6 +69,35 @@ class WalMirrors : public ::testing::Test, public Cluster {
   std::map<int, std::set<bool>> kept_marks;  // of the batches that each node has sent
 };
 
+TEST_F(WalMirrors, NoMirrorHasRoom_OnlyTheFirstAttemptIsStored) {
+  const std::string job(100'000, 'x');
+  for (const int i : {2, 3}) {
+    ASSERT_TRUE(replace_file(machine(i).disk(), "/other", Bytes(40U << 20U)));
+    machine(i).disk().faults.capacity_bytes = machine(i).disk().used_bytes() / 96 * 100;
+  }
+  EXPECT_EQ(produce(topic, job).error().code(), Errc::unknown_outcome);
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    const Error refusal = produce(topic, job).error();
+    EXPECT_EQ(refusal.code(), Errc::unavailable);
+    EXPECT_THAT(refusal.text(), ::testing::HasSubstr("is nearly full"));
+  }
+  ASSERT_TRUE(machine(3).disk().remove("/other"));
+  EXPECT_TRUE(produce(topic, job));
+  sim.run_for(30s);
+  EXPECT_EQ(count_stored(), 2U);
+}
+
+TEST_F(WalMirrors, BothOtherNodesAreDown_OnlyTheFirstAttemptIsStored) {
+  for (const int i : {2, 3}) machine(i).kill(sim::Machine::Kill::process_exit);
+  EXPECT_EQ(produce(topic, "job").error().code(), Errc::unknown_outcome);
+  EXPECT_EQ(produce(topic, "job").error().code(), Errc::unavailable);
+  for (const int i : {2, 3}) machine(i).boot();
+  ASSERT_TRUE(sim.run_until([&] { return all_ready(); }, 1min));
+  EXPECT_TRUE(produce(topic, "job"));
+  sim.run_for(30s);
+  EXPECT_EQ(count_stored(), 2U);
+}
+
 TEST_F(WalMirrors, SourceIsLostAndTheMirrorLosesPower_TheMirrorDeliversWithoutRaisingTheMark) {
   source_stuck = true;
   ASSERT_TRUE(produce(topic, "a"));

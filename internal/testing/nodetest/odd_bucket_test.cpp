@@ -18,6 +18,11 @@ class OddBucket : public StoreSafety {
     options.release.feature_level = level;
     return options;
   }
+  void configure(int node, Config& config) override {
+    StoreSafety::configure(node, config);
+    config.defaults = defaults;
+    config.tiering.ignored_rules = ignored_rules;
+  }
   void expect_no_refused_write() {
     for (const auto& [key, writes] : bucket.writes) EXPECT_EQ(writes.refused, 0u) << key;
   }
@@ -59,6 +64,8 @@ class OddBucket : public StoreSafety {
   }
 
   std::uint64_t level = kSupportedFeatureLevel;
+  std::string defaults;
+  std::vector<std::string> ignored_rules;
 };
 
 TEST_F(OddBucket, NothingCanBeOverwritten_SegmentsLeaveAndPositionsAdvance) {
@@ -107,6 +114,51 @@ TEST_F(OddBucket, OneWriteASecondToAKey_NoProbeIsRefusedAfterAnOutage) {
 TEST_F(OddBucket, PositionOfAnEarlierCluster_SkipsNoNewMessage) {
   consume_and_expire();
   expect_second_adoption_to_deliver_all();
+}
+
+constexpr const char* kRuleToAnUnknownClass =
+    "<Rule><ID>save</ID><Prefix></Prefix><Status>Enabled</Status><Transition><Days>30</Days>"
+    "<StorageClass>OFFSITE</StorageClass></Transition></Rule>";
+
+TEST_F(OddBucket, RuleToAnUnknownClass_WarnsAndTieringGoesOn) {
+  bucket.lifecycle = kRuleToAnUnknownClass;
+  restart_all();
+  upload_and_keep();
+  sim.run_for(2min);
+  expect_local_segments(1);
+  EXPECT_THAT(troubles(), Contains(HasSubstr("to the storage class \"OFFSITE\"")));
+}
+
+TEST_F(OddBucket, RuleToAnUnknownClassWithNewDefaults_SegmentsStayUntilItIsAcknowledged) {
+  bucket.lifecycle = kRuleToAnUnknownClass;
+  defaults = "0.15.0";
+  restart_all();
+  upload_and_keep();
+  sim.run_for(2min);
+  expect_local_segments(objects().size() + 1);
+  ignored_rules = {"OFFSITE"};
+  restart_all();
+  sim.run_for(2min);
+  expect_local_segments(1);
+  EXPECT_THAT(troubles(), IsEmpty());
+}
+
+TEST_F(OddBucket, ObjectIsAStubInAnUnknownClass_IsNotReportedAsLost) {
+  create_tiered({"n2"});
+  const std::string key = objects().front();
+  const std::string whole = std::exchange(bucket.objects.at(key), "");
+  bucket.archived = {key};
+  bucket.archive_class = "OFFSITE";
+  restart_all();
+  for (int i = 0; i < 5; ++i) {
+    (void)consume_once(*this, 1, topic);
+    sim.run_for(10s);
+  }
+  EXPECT_THAT(troubles(), ::testing::Not(Contains(HasSubstr("bytes instead of"))));
+  bucket.objects.at(key) = whole;
+  bucket.archived.clear();
+  sim.run_for(1min);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
 }
 
 TEST_F(OddBucket, ObjectIsArchived_ItsSegmentStays) {

@@ -119,6 +119,15 @@ std::optional<std::uint64_t> cgroup_memory_limit(const std::string& root) {
   return if_limited(limit);
 }
 
+std::optional<std::uint64_t> usable_memory(const std::string& root) {
+  std::uint64_t limit = cgroup_memory_limit(root).value_or(kUnlimited);
+  std::ifstream in(root + "/proc/meminfo");
+  std::string name;
+  std::uint64_t kib = 0;
+  if (in >> name >> kib && name == "MemTotal:" && kib > 0) limit = std::min(limit, kib << 10U);
+  return if_limited(limit);
+}
+
 std::optional<std::uint64_t> cgroup_cpu_limit(const std::string& root) {
   std::uint64_t limit = kUnlimited;
   for (const Group& group : groups_of(root, "cpu")) {

@@ -37,6 +37,13 @@ TEST(MemoryLimit, Version2_IsTheLowestOfTheGroupAndItsAncestors) {
   EXPECT_EQ(limit_with("0::/a\n", {{"a/memory.max", "max"}}), std::nullopt);
 }
 
+TEST(MemoryLimit, UsableMemory_IsTheLesserOfTheMachinesAndTheGroups) {
+  const std::pair<const std::string, std::string> machine{"/proc/meminfo", "MemTotal:    2 kB"};
+  EXPECT_EQ(limit_with("0::/\n", {machine}, usable_memory), 2048U);
+  EXPECT_EQ(limit_with("0::/\n", {machine, {"memory.max", "700"}}, usable_memory), 700U);
+  EXPECT_EQ(limit_with("0::/\n", {}, usable_memory), std::nullopt);
+}
+
 TEST(MemoryLimit, Version1_IsFoundInAContainerToo) {
   const std::string groups = "5:cpu,cpuacct:/x\n4:memory:/docker/1\n0::/\n";
   EXPECT_EQ(limit_with(groups, {{"memory/memory.limit_in_bytes", "600"}}), 600U);

@@ -17,6 +17,12 @@ constexpr std::uint64_t kept_free_bytes(std::uint64_t total_bytes) {
   return total_bytes * kKeptFreePercent / 100;
 }
 
+// Returns the bytes that a disk must have left after it has taken a copy of a partition.
+constexpr std::uint64_t kept_from_copies(std::uint64_t total_bytes,
+                                         std::uint64_t max_disk_percent) {
+  return total_bytes / 100 * (100 - std::min<std::uint64_t>(max_disk_percent, 100));
+}
+
 // A measurement of a disk.
 struct DiskRoom {
   std::uint64_t total = 0;

@@ -29,6 +29,7 @@ Task<http::Response> list_findings(Context& context, http::Request request) {
   const auto members = queries.add(collect_member_facts(context));
   const auto disks = queries.add(collect_disk_facts(context));
   const auto queues = queries.add(collect_queue_facts(context, caller));
+  const auto lacks = queries.add(context.admin.lacks_of_room());
   co_await queries.run();
   auto facts = std::make_shared<findings::Facts>(
       findings::Facts{context.env.clock.wall_millis().value() / 1000,
@@ -37,6 +38,8 @@ Task<http::Response> list_findings(Context& context, http::Request request) {
                       std::move(disks->value()),
                       {},
                       std::move(queues->value())});
+  for (findings::MemberFacts& member : facts->members)
+    member.lack_of_room = lacks->value()[member.id];
   if (!security::is_admin(caller)) {
     for (findings::MemberFacts& member : facts->members) member.settings.clear();
   }

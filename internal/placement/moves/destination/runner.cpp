@@ -7,6 +7,7 @@
 #include "internal/cluster/metastore/pass_gate.h"
 #include "internal/cluster/metastore/rules/move_budget.h"
 #include "internal/cluster/metastore/selection.h"
+#include "internal/core/model/disks/disk_space.h"
 #include "internal/placement/moves/destination/promotion_rules.h"
 #include "internal/placement/moves/destination/worker.h"
 #include "pkg/base/text.h"
@@ -14,7 +15,7 @@
 namespace narad::moves {
 
 std::uint64_t spare_at_admission(const DiskSpace& space, std::uint32_t max_disk_percent) {
-  return std::max(transfer::spare_of(space), space.total / 100 * (100 - max_disk_percent));
+  return std::max(transfer::spare_of(space), kept_from_copies(space.total, max_disk_percent));
 }
 
 struct Runner::Impl {
@@ -326,6 +327,8 @@ std::vector<Promise> Runner::promises() const {
   for (const auto& [id, r] : impl_->context.reserved) out.push_back({id, r.disk, r.bytes});
   return out;
 }
+
+void Runner::make_room_with(RoomMaker maker) { impl_->context.room = std::move(maker); }
 
 void Runner::yield_to(std::function<std::uint64_t()> written) {
   impl_->context.copies.pacer.follow(std::move(written));

@@ -80,6 +80,14 @@ struct RunnerStats {
 // How long an operator's promotion request waits for the copy to be read and promoted.
 inline constexpr Nanos kPromoteDeadline = std::chrono::seconds(15);
 
+// Both may be empty. See freeing::Relief.
+struct RoomMaker {
+  // Frees until the disk has that many bytes available, and returns whether it has.
+  std::function<Task<bool>(std::string disk, std::uint64_t available)> on_disk;
+  // Asks the partitions' owners to free what they may. Returns false if their topics free nothing.
+  std::function<Task<bool>(std::vector<TopicPartition>)> shrink;
+};
+
 class Runner {
  public:
   // References outlive this.
@@ -104,6 +112,8 @@ class Runner {
   // Under the gentle throttle, copies yield to client writes while the number that `written`
   // returns grows (copy_pacer.h).
   void yield_to(std::function<std::uint64_t()> written);
+  // Lets a move that does not fit have finished work freed.
+  void make_room_with(RoomMaker maker);
   // Lets moves follow the commit latency of both nodes, and report the current write rate. Without
   // this call they run at full speed. The references must outlive this object.
   void pace_by(StatusCalls& status, transfer::CommitLatency& latency);

@@ -40,6 +40,7 @@ struct WorkerContext {
   transfer::CopyContext copies;
   RunnerStats stats{};
   std::map<RaftIndex, Reserved> reserved{};  // by move id
+  RoomMaker room{};
   // Null unless Runner::pace_by() and Runner::wait_for() were called.
   StatusCalls* status = nullptr;
   Sweep* sweep = nullptr;
@@ -208,6 +209,7 @@ class Worker final : private transfer::CopyControl {
   };
   std::optional<Survey> survey_;
   bool survey_wanted_ = false;
+  bool has_shrunk_source_ = false;
   Result<transfer::PartialCopy> surveyed_{transfer::PartialCopy{}};  // for the requests that waited
   Event progressed_{env_};                                           // after each step and survey
   // What the operator accepted. Meaningful while MoveStateMachine::loss_accepted().

@@ -95,7 +95,15 @@ Task<Result<void>> Worker::reserve_space() {
   const bool begins = copier_.figures().staged == 0 && lacks > 0;
   const std::uint64_t spare = begins ? spare_at_admission(space, context_.timing.max_disk_percent)
                                      : transfer::spare_of(space);
-  if (space.available >= lacks + promised + spare) co_return ok();
+  const std::uint64_t needed = lacks + promised + spare;
+  if (space.available >= needed) co_return ok();
+  if (context_.room.on_disk && co_await context_.room.on_disk(key_.disk, needed)) co_return ok();
+  if (context_.room.shrink && !std::exchange(has_shrunk_source_, true)) {
+    std::vector<TopicPartition> ids{key_.partition};
+    if (co_await context_.room.shrink(std::move(ids)))
+      co_return Error(Errc::unavailable,
+                      "it does not fit, so its source frees finished work first");
+  }
   co_return Error(
       Errc::unavailable,
       cat(disk, " has ", space.available, " bytes left; ", lacks, " remain to be copied, ",

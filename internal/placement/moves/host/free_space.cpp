@@ -32,12 +32,15 @@ void withhold_faulty(wire::MemberCapacity& capacity, const storage::Partitions& 
   }
 }
 
-Task<void> capacity_loop(Env& env, const Config& config, const datadir::DataDir& data,
+Task<void> capacity_loop(Env& env, const Config& config, const storage::Partitions& partitions,
                          const Runner& runner, wire::MemberCapacity& capacity) {
   for (;;) {
-    auto job = [&fs = env.fs, disks = data.disks()] { return datadir::free_space(fs, disks); };
-    const std::vector<datadir::FreeDisk> disks =
-        co_await blocking(env, "room on disks", std::move(job));
+    auto job = [&fs = env.fs, disks = partitions.data().disks()] {
+      return datadir::free_space(fs, disks);
+    };
+    std::vector<datadir::FreeDisk> disks = co_await blocking(env, "room on disks", std::move(job));
+    for (datadir::FreeDisk& disk : disks)
+      disk.space.available += partitions.health().freeable(disk.id);
     capacity = capacity_of(disks, runner.promises(), config.moves.max_disk_percent);
     co_await sleep_for(env, config.timing.heartbeat);
   }

@@ -1,7 +1,8 @@
 #pragma once
 // Computes the free space that this node reports in its heartbeats: each disk's available bytes,
-// minus a reserve, minus the bytes that incoming moves have yet to write. The leader's planner
-// uses it to avoid sending a partition to a full disk (internal/placement/planner/capacity.h).
+// plus the finished work that can be freed, minus a reserve, minus the bytes that incoming moves
+// have yet to write. The leader's planner uses it to avoid sending a partition to a full disk
+// (internal/placement/planner/capacity.h).
 #include <string>
 #include <vector>
 
@@ -24,7 +25,7 @@ void withhold_faulty(wire::MemberCapacity& capacity, const storage::Partitions& 
 
 // Updates `capacity` once per heartbeat interval, until it is cancelled. The referenced objects
 // must outlive the task.
-Task<void> capacity_loop(Env& env, const Config& config, const datadir::DataDir& data,
+Task<void> capacity_loop(Env& env, const Config& config, const storage::Partitions& partitions,
                          const Runner& runner, wire::MemberCapacity& capacity);
 
 }  // namespace narad::moves::host
