@@ -71,6 +71,7 @@ Task<void> Balancer::run() {
 }
 
 Task<void> Balancer::serve(std::uint64_t term) {
+  leadership_.lacks_of_room.clear();
   while (leads(term)) {
     const bool bootstrapped = !consensus_.view()->cluster_id.empty();
     bool made = false;
@@ -376,7 +377,6 @@ Task<void> Balancer::shrink(std::vector<TopicPartition> ids) {
 }
 
 Task<void> Balancer::retire() {
-  leadership_.lacks_of_room.clear();
   report_.drains.clear();
   std::string next;
   bool hand_over = false;

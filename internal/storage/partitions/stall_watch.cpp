@@ -48,12 +48,8 @@ std::vector<std::string> new_volumes_in(FileSystem& fs, const std::string& topic
       continue;
     }
     const std::string directory = join_path(topics, name);
-    Result<FileStat> stat = fs.stat(join_path(directory, datadir::kIncarnationName));
-    if (stat) {
-      used.emplace(name, incarnation);
-    } else {
-      stat = fs.stat(directory);
-    }
+    if (fs.stat(join_path(directory, datadir::kIncarnationName))) used.emplace(name, incarnation);
+    const Result<FileStat> stat = fs.stat(directory);  // only a directory's status has the volume
     if (stat && stat.value().volume != own.value().volume) found.push_back(name);
   }
   return found;
@@ -121,8 +117,9 @@ void StallWatch::on_written(std::size_t index, Nanos took, std::uint64_t bytes) 
 void StallWatch::end_period() {
   for (std::size_t i = 0; i < directories_.size(); ++i) {
     directories_[i].syncs.end_period();
-    if (detector_.first_on_volume(i) == i)
-      on_timed_(directories_[i].path, directories_[i].syncs.slow_for());
+    // A directory may turn out to share its volume with an earlier one.
+    if (detector_.first_on_volume(i) != i) directories_[i].syncs = {};
+    on_timed_(directories_[i].path, directories_[i].syncs.slow_for());
   }
 }
 

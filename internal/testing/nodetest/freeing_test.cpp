@@ -175,23 +175,22 @@ TEST_F(Freeing, ClockThatJumpsAhead_EndsNoReplay) {
 
 class FreeingAfterALongStop : public Freeing {
  protected:
-  void stop_for_an_hour() {
+  void stop_for_25_minutes() {
     for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::process_exit);
-    c.sim.run_for(1h);
+    c.sim.run_for(25min);
     for (const int node : {1, 2, 3}) c.machine(node).boot();
     wait_until([&] { return c.all_ready(); });
     c.sim.run_for(10s);
   }
   bool trusts_clock(int node) {
-    return c.running(node).node.metrics().expose().find("narad_clock_trusted 1") !=
-           std::string::npos;
+    return c.running(node).node.metrics().gauge("narad_clock_trusted").value() == 1;
   }
 };
 
 TEST_F(FreeingAfterALongStop, FinishedWork_IsFreedOnceTheNodeHasRunForItsAge) {
   begin_freeing(3, 300'000);
   finish_jobs(3);
-  stop_for_an_hour();
+  stop_for_25_minutes();
   c.sim.run_for(4min);
   EXPECT_EQ(files(2).oldest(), Offset(0));
   c.sim.run_for(2min);
@@ -201,10 +200,10 @@ TEST_F(FreeingAfterALongStop, FinishedWork_IsFreedOnceTheNodeHasRunForItsAge) {
 
 TEST_F(FreeingAfterALongStop, Reminder_IsCarriedAndComesOnTime) {
   begin_freeing(3);
-  const Nanos due = c.sim.now() + 2h;
-  accept(parent, 1, delayed_by(2h));
+  const Nanos due = c.sim.now() + 30min;
+  accept(parent, 1, delayed_by(30min));
   c.sim.run_for(5s);
-  stop_for_an_hour();
+  stop_for_25_minutes();
   finish_jobs(4);
   c.sim.run_for(1min);
   EXPECT_FALSE(trusts_clock(2));
@@ -217,7 +216,7 @@ TEST_F(FreeingAfterALongStop, Reminder_IsCarriedAndComesOnTime) {
 
 TEST_F(FreeingAfterALongStop, ConfirmedClocks_AreTrustedOnlyOnceTheyAreTheMajority) {
   begin_freeing(3);
-  stop_for_an_hour();
+  stop_for_25_minutes();
   for (const int node : {1, 2}) {
     EXPECT_FALSE(trusts_clock(1));
     ASSERT_TRUE(replace_file(c.machine(node).disk(), "/data/clock.confirmed", {}));
