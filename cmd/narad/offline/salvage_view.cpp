@@ -56,6 +56,7 @@ std::string verdict_text(const salvage::ComparedRange& range) {
     case Verdict::differ:
       return "differ";
     case Verdict::only_a:
+      if (range.judged == RecordVerdict::finished) return "only in A (B has finished them)";
       return range.b == Presence::expired ? "only in A (B begins later)" : "only in A";
     case Verdict::only_b:
       return range.a == Presence::expired ? "only in B (A begins later)" : "only in B";
@@ -98,6 +99,7 @@ std::string DiffView::range(const salvage::ComparedRange& range) {
   w.begin_object().member("from", range.from).member("to", range.to);
   w.member("result", to_string(range.verdict));
   w.member("a", to_string(range.a)).member("b", to_string(range.b));
+  if (range.judged) w.member("verdict", to_string(*range.judged));
   return cat(std::exchange(first_range_, false) ? "" : ",", w.end_object().take());
 }
 

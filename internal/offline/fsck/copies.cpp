@@ -89,33 +89,14 @@ class CopyJudge {
     }
   }
 
-  // Whether the owner's log has the offset only in the object store, unless it has expired.
+  // Whether the owner's log may have the offset only in the object store.
   bool only_in_store(std::uint64_t offset) const {
     const Copy& owner = owner_->copy;
     const auto covers = [&](const Span& span) { return span.from <= offset && offset < span.to; };
+    if (owner_->row != nullptr && offset < owner_->row->remote.start.value()) return false;
     if (offset < owner.first_offset.value()) return owner_->stored_end > Offset(0);
     return offset < owner_->stored_end.value() &&
            (offset >= owner.end_offset.value() || std::ranges::any_of(owner_->skipped, covers));
-  }
-
-  // Whether the store may lack a record that it should have, or have another one at its offset.
-  // That is so if the sweep has said so, or if a promotion has let the log use offsets again.
-  bool store_may_lack(std::uint64_t offset) const {
-    const Assignment* row = owner_->row;
-    if (!only_in_store(offset) || (row != nullptr && offset < row->remote.start.value()))
-      return false;
-    return note_doubts_store(copy_.why) || (row != nullptr && row->promoted_epoch != RaftIndex(0));
-  }
-
-  // Whether the owner's log had the record until it expired, or has it in the object store.
-  bool left_the_owner(const salvage::Record& record) const {
-    const Copy& owner = owner_->copy;
-    if (record.detached || owner.log != record.log) return false;
-    if (record.number >= owner.first_offset.value() && !only_in_store(record.number)) return false;
-    const auto noted = stranded_in_note(copy_.why);
-    if (noted && record.number >= noted->from.value()) return false;
-    return !owner.marker || !owner.marker->force_promoted ||
-           record.number < owner.marker->promoted_hwm.value();
   }
 
   // Counts the intact records that the owner lacks. Without an owner, that is all of them.
@@ -123,29 +104,34 @@ class CopyJudge {
     Counters counters;
     ReadOnlyFs own_fs(*unit_.fs, counters);
     ReadOnlyFs owner_fs(owner_ != nullptr ? *owner_->fs : *unit_.fs, counters);
-    std::optional<salvage::FingerprintReader> theirs;
-    Stranded stranded;
-    bool unproven = false;
-    if (owner_ != nullptr) {
-      auto described = salvage::describe_copy(owner_fs, owner_->copy.path);
-      if (!described) return fail(described.error());
-      theirs.emplace(owner_fs, std::move(described).value());
-      stranded.against = owner_->copy.path;
-    }
     auto ours = salvage::describe_copy(own_fs, copy_.path,
                                        owner_ != nullptr ? *owner_->copy.log : LogId(0));
     if (!ours) return fail(ours.error());
+    std::optional<salvage::OwnerFiles> theirs;
+    Stranded stranded;
+    if (owner_ != nullptr) {
+      const auto described = salvage::describe_copy(owner_fs, owner_->copy.path);
+      if (!described) return fail(described.error());
+      theirs.emplace(own_fs, ours.value(), owner_fs, described.value());
+      stranded.against = owner_->copy.path;
+    }
     salvage::CopyReadOptions options;
     options.detached = is_quarantined(copy_.kind);  // the sweep keeps those of a stale copy
     const auto reader = salvage::read_copy(own_fs, std::move(ours).value(), std::move(options));
     while (const auto item = reader->next()) {
       const auto* record = std::get_if<salvage::Record>(&*item);
       if (record == nullptr) continue;  // the check of the copy has reported the gaps
-      if (theirs && left_the_owner(*record)) {
-        unproven = unproven || store_may_lack(record->number);
+      const bool in_store = theirs && only_in_store(record->number);
+      const RecordVerdict verdict =
+          theirs ? theirs->verdict_on(*record, in_store) : RecordVerdict::stranded;
+      if (is_redundant(verdict)) continue;
+      if (verdict != RecordVerdict::stranded) {
+        doubt_ = in_store
+                     ? "records that the owner keeps only in the object store, which may lack them"
+                     : "records at offsets that the owner has removed, and nothing proves that it "
+                       "had the same ones";
         continue;
       }
-      if (theirs && theirs->holds(*record)) continue;
       ++stranded.records;
       if (!stranded.offsets.empty() && stranded.offsets.back().to == record->number) {
         ++stranded.offsets.back().to;
@@ -157,11 +143,8 @@ class CopyJudge {
     for (const ReadOnlyFs* fs : {&own_fs, &owner_fs}) {
       if (fs->first_error()) return fail(*fs->first_error());
     }
-    // The sweep compares a stale copy with the store before it deletes it.
-    if (unproven && stranded.records == 0 && is_quarantined(copy_.kind)) {
-      needs_store_ = true;
-      return;
-    }
+    // The sweep knows more about a stale copy, and deletes none without proof.
+    if (!doubt_.empty() && stranded.records == 0 && is_quarantined(copy_.kind)) return;
     // Without an owner, records that were cut from the log are not known to be stranded.
     if (theirs || stranded.records == 0) copy_.stranded = std::move(stranded);
   }
@@ -222,6 +205,14 @@ class CopyJudge {
     }
     copy_.salvaged = cat("a salvage completed at ", format_rfc3339(record.completed_at),
                          " and returned ", returned, " to the topic");
+    const auto is_before_reset = [this](const datadir::PartProgress& part) {
+      return owner_ != nullptr && owner_->row != nullptr &&
+             part.report.partition == copy_.partition && part.reset_id != owner_->row->reset_id;
+    };
+    if (std::ranges::any_of(record.parts, is_before_reset)) {
+      copy_.salvaged += "; the partition has been reset since";
+      return false;
+    }
     if (record.state() == SalvageState::complete) return true;
     copy_.salvaged += "; some ranges could not be read";
     return false;
@@ -246,11 +237,8 @@ class CopyJudge {
       return;
     }
     copy_.next_command = salvage_command();
-    if (needs_store_) {
-      report_
-          .problem(Code::copy_unproven, copy_.path,
-                   "is a quarantined copy with records that the owner keeps only in the object "
-                   "store, which may lack them")
+    if (!doubt_.empty()) {
+      report_.problem(Code::copy_unproven, copy_.path, cat("is a quarantined copy with ", doubt_))
           .remedy = salvage_remedy();
       return;
     }
@@ -274,8 +262,8 @@ class CopyJudge {
   Unit& unit_;
   Copy& copy_;
   Report& report_;
-  const Unit* const owner_;   // null if it is not among the targets
-  bool needs_store_ = false;  // only the object store can show whether records are stranded
+  const Unit* const owner_;  // null if it is not among the targets
+  std::string_view doubt_;  // the records that are neither stranded nor redundant, if there are any
 };
 
 }  // namespace

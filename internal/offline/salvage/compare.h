@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "internal/core/model/operations/record_verdict.h"
 #include "internal/offline/salvage/record.h"
 #include "pkg/base/result.h"
 
@@ -73,9 +74,13 @@ struct ComparedRange {
   Verdict verdict = Verdict::equal;
   Presence a = Presence::record;
   Presence b = Presence::record;
+  // For records of A below the first offset of B, with B as their owner. compare_copies() sets it.
+  std::optional<RecordVerdict> judged = {};
   std::uint64_t count() const { return to.minus(from); }
-  // Returns whether A has intact records here that B lacks.
-  bool b_lacks() const { return a == Presence::record && verdict != Verdict::equal; }
+  // Returns whether A has intact records here that B lacks, and has not finished.
+  bool b_lacks() const {
+    return a == Presence::record && verdict != Verdict::equal && judged != RecordVerdict::finished;
+  }
   friend bool operator==(const ComparedRange&, const ComparedRange&) = default;
 };
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/offline/salvage/copy_reader.h"
+#include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/assert.h"
 
 namespace narad::salvage {
@@ -46,18 +47,70 @@ bool FingerprintReader::holds(const Record& record) {
   return salvage::holds(extent, cached_, record);
 }
 
+LogHistory log_history_of(const Copy& copy) {
+  LogHistory history{copy.log, copy.end, transfer::epochs_of(copy.markers)};
+  if (copy.may_lack_markers) history.epochs_known_below = copy.segments.back().base;
+  return history;
+}
+
+OwnerFiles::OwnerFiles(FileSystem& copy_fs, const Copy& copy, FileSystem& owner_fs,
+                       const Copy& owner)
+    : kinship_(transfer::read_kinship(
+          copy_fs, copy.directory, log_history_of(copy),
+          transfer::read_history(owner_fs, owner.directory, log_history_of(owner)))),
+      kept_{owner.first, owner.settled_below},
+      lost_from_(owner.missing_start && owner.missing_start->contradicted
+                     ? Offset(owner.missing_start->offsets.from)
+                     : owner.first),
+      reader_(owner_fs, owner) {}
+
+RecordVerdict OwnerFiles::verdict_on(const Record& record, bool only_in_store) {
+  const Offset offset(record.number);
+  const std::optional<Offset> in_log = record.detached ? std::nullopt : std::optional(offset);
+  if (reader_.holds(record)) return judge(in_log, kinship_, OwnerAnswer::equal);
+  if (only_in_store) return judge(in_log, kinship_, OwnerAnswer::unknown);
+  return in_log && offset < kept_.first ? verdict_below_first(offset)
+                                        : judge(in_log, kinship_, OwnerAnswer::lacks);
+}
+
+RecordVerdict OwnerFiles::verdict_below_first(Offset offset) const {
+  const bool is_lost = offset >= std::max(lost_from_, kept_.settled_below);
+  return judge(offset, kinship_, is_lost ? OwnerAnswer::lacks : kept_.gone(offset));
+}
+
+Offset OwnerFiles::end_of_verdict(Offset offset) const {
+  Offset end = kept_.first;
+  for (const Offset limit : {kept_.settled_below, lost_from_, kinship_.shared_end,
+                             kinship_.presumed_end, kinship_.parted_at}) {
+    if (limit > offset) end = std::min(end, limit);
+  }
+  return end;
+}
+
 bool compare_copies(FileSystem& fs, const Copy& a, const Copy& b,
                     const std::function<void(const ComparedRange&)>& visit,
                     const std::function<bool()>& stop) {
   FingerprintReader reader_a(fs, a);
   FingerprintReader reader_b(fs, b);
   Comparison comparison(extent_of(a), extent_of(b));
+  std::optional<OwnerFiles> owner;
   while (const auto need = comparison.need()) {
     if (stop && stop()) return false;
     const auto fed =
         comparison.feed((need->side == Side::a ? reader_a : reader_b).page(need->from));
     NARAD_ASSERT(fed.has_value(), "a local page is ordered and covers its first offset");
-    for (const ComparedRange& range : comparison.take()) visit(range);
+    for (const ComparedRange& range : comparison.take()) {
+      if (range.a != Presence::record || range.b != Presence::expired) {
+        visit(range);
+        continue;
+      }
+      if (!owner) owner.emplace(fs, a, fs, b);
+      for (ComparedRange part = range; part.from < range.to; part.from = part.to) {
+        part.to = std::min(range.to, owner->end_of_verdict(part.from));
+        part.judged = owner->verdict_below_first(part.from);
+        visit(part);
+      }
+    }
   }
   return true;
 }

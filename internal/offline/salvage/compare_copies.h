@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 
+#include "internal/core/model/operations/record_verdict.h"
 #include "internal/offline/salvage/compare.h"
 #include "internal/offline/salvage/copy.h"
 
@@ -30,6 +31,28 @@ class FingerprintReader {
   std::unique_ptr<Reader> reader_;
   Offset reader_at_{0};
   FingerprintPage cached_;  // for holds()
+};
+
+// Returns what the copy's log says about its history.
+LogHistory log_history_of(const Copy& copy);
+
+// Judges the records of a copy by the files of its owner. Each file system must outlive it.
+class OwnerFiles {
+ public:
+  OwnerFiles(FileSystem& copy_fs, const Copy& copy, FileSystem& owner_fs, const Copy& owner);
+
+  // `only_in_store`: the owner has uploaded the offset, and removed it from its disk.
+  RecordVerdict verdict_on(const Record& record, bool only_in_store = false);
+  // The same for an offset of the copy's log that lies below the owner's first.
+  RecordVerdict verdict_below_first(Offset offset) const;
+  // Returns the next offset at which that may differ.
+  Offset end_of_verdict(Offset offset) const;
+
+ private:
+  const Kinship kinship_;
+  const KeptRange kept_;
+  const Offset lost_from_;  // from here to its first offset, the owner's segments have vanished
+  FingerprintReader reader_;
 };
 
 // Passes each range to `visit` in ascending order. `stop`, if set, is asked before each page.

@@ -47,6 +47,7 @@ class Describer {
     read_consumer_state();
     find_end();
     find_missing_segments();
+    find_settled_mark();
     return std::move(copy_);
   }
 
@@ -321,6 +322,13 @@ class Describer {
     return std::max(end, ahead.empty() ? copy_.acks->frontier : Offset(ahead.back().to));
   }
 
+  void find_settled_mark() {
+    for (const std::string& name : fs_.list(copy_.directory).value_or(std::vector<std::string>())) {
+      if (const auto mark = seglog::parse_log_file_name(name, seglog::kSettledSuffix))
+        copy_.settled_below = std::max(copy_.settled_below, std::min(*mark, copy_.first));
+    }
+  }
+
   void find_end() {
     if (copy_.segments.empty()) {
       // When a node removes a stale copy, it keeps `hwm` with the detached files. Without such
@@ -344,6 +352,7 @@ class Describer {
     const seglog::RecoveryPlan plan = recovery.finish(last.bytes);
     copy_.end = std::max(copy_.end, plan.hwm);
     copy_.markers = plan.markers;
+    copy_.may_lack_markers = plan.may_lack_markers || !whole || read_failed_;
     copy_.end_known = whole && !read_failed_;
     if (!whole) return;
     last.bytes = plan.keep_bytes;

@@ -68,6 +68,8 @@ struct Copy {
   std::optional<Offset> stored_hwm;  // from a valid `hwm` file of this log
   bool replicated = false;           // the log has epoch markers
   seglog::Markers markers;           // the latest, as far as the last segment shows them
+  bool may_lack_markers = false;     // damage in that segment may hide one
+  Offset settled_below{0};           // the mark of what it has freed; not above `first`
   // For an unfinished copy of a move (it has staging.json and no `hwm`), the highest high watermark
   // that the source reported.
   std::optional<Offset> source_hwm;

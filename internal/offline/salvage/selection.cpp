@@ -69,7 +69,7 @@ Result<Copy> describe_partition(FileSystem& fs, const std::string& directory, Lo
 Selection::Selection(FileSystem& fs, Source source, SelectionOptions options)
     : source_(std::move(source)), options_(std::move(options)) {
   reader_ = source_.copy ? read_copy(fs, *source_.copy) : read_wal(fs, *source_.wal);
-  if (options_.against) against_.emplace(fs, *options_.against);
+  if (options_.against) against_.emplace(fs, source_.copy.value_or(Copy()), fs, *options_.against);
   if (source_.copy) count_missing_segments(*source_.copy);
 }
 
@@ -120,7 +120,7 @@ bool Selection::select(const Record& record) {
     ++tally_.acked;
     return false;
   }
-  if (against_ && against_->holds(record)) {
+  if (against_ && is_accounted_for(against_->verdict_on(record))) {
     ++tally_.held;
     return false;
   }

@@ -32,7 +32,7 @@ Result<Copy> describe_partition(FileSystem& fs, const std::string& directory,
                                 LogId log_hint = LogId(0));
 
 struct SelectionOptions {
-  std::optional<Copy> against{};  // leave out the records that this copy holds
+  std::optional<Copy> against{};  // leave out the records that this copy holds or has finished
   // Leave out the records that the copy's own consumers have acked, or that a WAL has dispatched.
   bool unacked = false;
   std::string topic{};                       // for a WAL: leave out other topics, if not empty
@@ -78,7 +78,7 @@ class Selection {
   const Source source_;
   const SelectionOptions options_;
   std::unique_ptr<Reader> reader_;
-  std::optional<FingerprintReader> against_;
+  std::optional<OwnerFiles> against_;
   std::optional<Incarnation> incarnation_;  // of the last selected record
   Tally tally_;
 };

@@ -5,9 +5,11 @@
 
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/core/model/messages/attributes.h"
+#include "internal/offline/salvage/compare_copies.h"
 #include "internal/offline/salvage/copy_reader.h"
 #include "internal/offline/salvage/identity.h"
 #include "internal/operations/quarantine/copy_files.h"
+#include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
@@ -145,6 +147,14 @@ Task<Result<void>> PartScan::open() {
   }
   files_ = std::make_shared<Files>();
   files_->copy = std::move(copy.value());
+  if (files_->copy.first < transfer::kept_range_of(listing_).first) {
+    auto compare = [&fs = env_.fs, files = files_,
+                    theirs = transfer::history_of(listing_, order_.to.owner)] {
+      return transfer::read_kinship(fs, files->copy.directory, salvage::log_history_of(files->copy),
+                                    theirs);
+    };
+    kinship_ = co_await blocking(env_, "history of a quarantined copy", std::move(compare));
+  }
   if (progress_.next_part == 0) {
     progress_.next_index = std::max(progress_.next_index, files_->copy.first.value());
   }
@@ -227,6 +237,13 @@ Task<Result<std::vector<seglog::FrameHeader>>> PartScan::held_frames(
   co_return held;
 }
 
+RecordVerdict PartScan::verdict_on(std::optional<Offset> offset, bool is_held) const {
+  const KeptRange kept = transfer::kept_range_of(listing_);
+  const bool is_gone = offset && *offset < kept.first;
+  const OwnerAnswer otherwise = is_gone ? kept.gone(*offset) : OwnerAnswer::lacks;
+  return judge(offset, kinship_, is_held ? OwnerAnswer::equal : otherwise);
+}
+
 std::vector<CommitRecord> PartScan::classify(Batch& batch,
                                              const std::vector<seglog::FrameHeader>& held,
                                              PartReport& report) const {
@@ -238,10 +255,13 @@ std::vector<CommitRecord> PartScan::classify(Batch& batch,
   std::vector<CommitRecord> stranded;
   for (salvage::Record& record : batch.records) {
     const auto offset = record.detached ? std::nullopt : std::optional(Offset(record.number));
-    if (offset && is_held(*offset)) {
+    const RecordVerdict verdict = verdict_on(offset, offset && is_held(*offset));
+    if (is_accounted_for(verdict)) {
       ++report.at_owner;
     } else if (offset && copy.acks && copy.acks->contains(*offset)) {
       ++report.acked;
+    } else if (verdict == RecordVerdict::presumed) {
+      count_presumed(report);
     } else {
       count_stranded(report, offset, record.key.size() + record.payload.size());
       const TopicPartition& home = order_.to.partition;

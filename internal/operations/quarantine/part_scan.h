@@ -65,6 +65,7 @@ class PartScan {
   // offsets.
   Task<Result<std::vector<seglog::FrameHeader>>> held_frames(const Batch& batch,
                                                              std::optional<SegmentExtent> there);
+  RecordVerdict verdict_on(std::optional<Offset> offset, bool is_held) const;
   // Adds the batch to `report`, and returns its stranded records.
   std::vector<CommitRecord> classify(Batch& batch, const std::vector<seglog::FrameHeader>& held,
                                      PartReport& report) const;
@@ -76,7 +77,8 @@ class PartScan {
   const ScanOrder order_;
   datadir::PartProgress& progress_;
   StoredFrames stored_;
-  Listing listing_;               // empty if the owner could not be asked
+  Listing listing_;  // empty if the owner could not be asked
+  Kinship kinship_;
   std::shared_ptr<Files> files_;  // shared with the blocking jobs
 };
 

@@ -39,6 +39,8 @@ bool holds_frame(const SegmentExtent& there, std::string_view bytes_there, LogId
 // Add a finding to the report, and keep its lists within their limits. A record that is not part of
 // the copy's log has no offset.
 void count_stranded(PartReport& report, std::optional<Offset> offset, std::uint64_t bytes);
+// The salvage then ends as partial.
+void count_presumed(PartReport& report);
 void count_unreadable(PartReport& report, std::string_view what, std::uint64_t records);
 
 struct RemovalCase {

@@ -76,6 +76,11 @@ void describe_segment(ListedSegment& m, json::Table& t) {
   time_field(t, "mtime_ms", m.mtime);
 }
 
+void describe_epoch(EpochStart& m, json::Table& t) {
+  t("epoch", m.epoch);
+  t("at", m.at);
+}
+
 }  // namespace
 
 void describe_listing(Listing& m, json::Table& t) {
@@ -103,6 +108,7 @@ void describe_listing(Listing& m, json::Table& t) {
   if (t.has("settled_below", m.settled_below != Offset(0))) t("settled_below", m.settled_below);
   if (t.has("unreadable", !m.unreadable.empty()))
     t.list("unreadable", m.unreadable, Listing::kUnreadableMarksMax);
+  t.optional_objects("epochs", m.epochs, describe_epoch);
 }
 
 }  // namespace narad

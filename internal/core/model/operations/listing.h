@@ -9,6 +9,7 @@
 #include "internal/core/model/names.h"
 #include "internal/core/model/operations/move_marker.h"
 #include "internal/core/model/operations/offset_range.h"
+#include "internal/core/model/operations/record_verdict.h"
 
 namespace narad {
 
@@ -86,6 +87,9 @@ struct Listing {
   // The offsets of the first kUnreadableMarksMax files with seglog::kUnreadableSuffix.
   std::vector<std::uint64_t> unreadable = {};
   static constexpr std::size_t kUnreadableMarksMax = 100;
+  // Of a replicated log, unless damage may hide one. Only in a listing outside of moves, which is
+  // never stored.
+  std::vector<EpochStart> epochs = {};
   friend bool operator==(const Listing&, const Listing&) = default;
 };
 // The JSON fields of a listing. REQUIRES: a reader has a move_format().

@@ -27,13 +27,13 @@ struct PartReport {
   PartitionId partition{0};
   std::string owner;                 // the node that was asked; empty if none was
   std::string unconfirmed;           // why the owner could not be asked; empty if it could
-  std::uint64_t at_owner = 0;        // the owner holds the same record
-  std::uint64_t acked = 0;           // the owner lacks it, but the copy shows that it was acked
+  std::uint64_t at_owner = 0;        // the owner holds the same record, or has finished it
+  std::uint64_t acked = 0;           // the owner lacks it, but it was acked, or presumably finished
   std::uint64_t stranded = 0;        // all others; a salvage has returned them to the topic
   std::uint64_t stranded_bytes = 0;  // of their keys and payloads
   std::vector<OffsetRange> stranded_offsets;  // the first ranges
   std::uint64_t unreadable_records = 0;       // a lower bound
-  std::vector<std::string> unreadable;        // describes the first ranges that could not be read
+  std::vector<std::string> unreadable;  // the first ranges that could not be read, or not judged
   friend bool operator==(const PartReport&, const PartReport&) = default;
 };
 void describe_part_report(PartReport& m, json::Table& t);

@@ -15,9 +15,6 @@ namespace narad {
 std::string stranded_clause(OffsetRange stranded);
 std::optional<OffsetRange> stranded_in_note(std::string_view note);
 
-// Returns whether the note says that the object store cannot replace a segment of the copy.
-bool note_doubts_store(std::string_view note);
-
 // The reasons for a quarantine that programs tell apart.
 enum class QuarantineReason : std::uint8_t {
   moved_on,          // the owner got its records from a third node

@@ -1,6 +1,8 @@
 // Worker: the end of a move, and the disposal of staging directories that no move needs.
+#include <algorithm>
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/placement/moves/destination/worker.h"
+#include "internal/storage/transfer/copy_history.h"
 #include "internal/storage/transfer/histories.h"
 #include "internal/storage/transfer/staging_history.h"
 #include "pkg/base/text.h"
@@ -112,6 +114,23 @@ Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, MoveRef mo
   NARAD_CO_TRY(auto staged, co_await blocking(env_, "read staging", std::move(read)));
   owner.divergence = transfer::lacks(listing, staged);
   if (!owner.divergence.empty()) co_return owner;
+  const KeptRange kept = transfer::kept_range_of(listing);
+  const Offset gone_end = std::min(kept.first, found.end);
+  if (!staged.empty() &&
+      std::ranges::min(staged, {}, &transfer::StagedSegment::base).base < gone_end) {
+    auto compare = [&fs = env_.fs, directory = staged_path(),
+                    own = LogHistory{found.log, found.end},
+                    theirs = transfer::history_of(listing, node)] {
+      return transfer::read_kinship(fs, directory, own, theirs);
+    };
+    const Kinship kinship = co_await blocking(env_, "history of staging", std::move(compare));
+    // No earlier record has a worse verdict than the last one that the owner has removed.
+    const Offset last(gone_end.value() - 1);
+    if (!is_redundant(judge(last, kinship, kept.gone(last)))) {
+      owner.divergence = cat("nothing proves that it had the same records below offset ", gone_end);
+      co_return owner;
+    }
+  }
   transfer::CopyInQuestion copy{std::move(node), std::move(move),   staged_path(),
                                 found.log,       std::move(staged), true};
   const auto go_on = [] { return true; };

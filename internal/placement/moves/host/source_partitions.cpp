@@ -5,6 +5,7 @@
 
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/fanout_cursors/link_files.h"
+#include "internal/storage/transfer/copy_history.h"
 #include "internal/storage/transfer/serve.h"
 #include "pkg/async/timeout.h"
 #include "pkg/seglog/retention.h"
@@ -97,6 +98,8 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   const seglog::LogViewPtr log = pin->log->view();
   listing.hwm = log->hwm;
   listing.settled_below = pin->log->settled_below();
+  if (move.move_id == RaftIndex(0) && !log->may_lack_markers)
+    listing.epochs = transfer::epochs_of(*log->markers);
   listing.opening = std::max<std::uint64_t>(first_opening_ + pin->opening, 1);
   // The freeze may have ended during the read, and nothing would then undo the seal.
   const auto latest = metastore_.view();

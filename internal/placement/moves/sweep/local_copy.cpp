@@ -4,12 +4,14 @@
 #include <functional>
 
 #include "internal/placement/moves/destination/install.h"
+#include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
 #include "pkg/seglog/copied_file.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/recovery.h"
 #include "pkg/seglog/replica.h"
 #include "pkg/seglog/segment_age.h"
 
@@ -68,7 +70,8 @@ Result<bool> read_controls(FileSystem& fs, const std::string& directory, LocalCo
 // Returns the number of zero bytes at the end of the file that belong to no frame.
 Result<std::uint64_t> for_each_frame(FileSystem& fs, const std::string& directory, LogId log,
                                      const LocalSegment& segment,
-                                     const std::function<void(const seglog::ScanItem&)>& visit) {
+                                     const std::function<void(const seglog::ScanItem&)>& visit,
+                                     seglog::Recovery* recovery = nullptr) {
   const std::string path = join_path(directory, seglog::segment_name(segment.base));
   NARAD_TRY(auto file, fs.open(path, OpenMode::read));
   seglog::ScanOptions options;
@@ -83,6 +86,8 @@ Result<std::uint64_t> for_each_frame(FileSystem& fs, const std::string& director
     if (!more) return zeros;
     const seglog::ScanItem& item = scanner.item();
     if (item.kind == seglog::ScanItem::Kind::frame) visit(item);
+    if (recovery != nullptr && !recovery->feed(item, log))
+      return Error(Errc::unavailable, cat(path, " cannot be recovered"));
     zeros = item.zeros;
   }
 }
@@ -116,6 +121,17 @@ Result<void> find_ends(FileSystem& fs, const std::string& directory, bool is_rep
   return ok();
 }
 
+// A segment that cannot be read gives no epochs, which then prove nothing.
+void read_epochs(FileSystem& fs, const std::string& directory, LocalCopy& copy) {
+  const LocalSegment& last = copy.segments.back();
+  seglog::Recovery recovery(last.base, copy.end, seglog::OriginTable(), UnixMillis(0), true);
+  if (!for_each_frame(fs, directory, *copy.log, last, [](const seglog::ScanItem&) {}, &recovery))
+    return;
+  const seglog::RecoveryPlan plan = recovery.finish(last.bytes);
+  copy.epochs = transfer::epochs_of(plan.markers);
+  copy.may_lack_epochs = plan.may_lack_markers;
+}
+
 }  // namespace
 
 Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory) {
@@ -127,10 +143,8 @@ Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory) 
   NARAD_TRY(const bool copied, exists(fs, join_path(directory, seglog::kCopiedName)));
   NARAD_TRY(find_ends(fs, directory, has_marker || copied, copy));
   NARAD_TRY(const auto installed, read_marker(fs, directory));
-  if (installed) {
-    copy.copied_from = installed->source;
-    copy.copied_by = installed->move_id;
-  }
+  if (installed) copy.copied_from = installed->source;
+  if (copy.committed && copy.log) read_epochs(fs, directory, copy);
   return copy;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/storage/transfer/copy_history.h"
 #include "internal/storage/transfer/histories.h"
 #include "internal/storage/transfer/staging_history.h"
 #include "pkg/base/text.h"
@@ -93,8 +94,9 @@ Task<Result<wire::SweepStatus>> Sweep::status(MoveRef move) {
   co_return wire::SweepStatus{pending};
 }
 
-SweepTerms Sweep::terms(const StaleCopy& copy) const {
+SweepTerms Sweep::terms(const StaleCopy& copy, Kinship kinship) const {
   SweepTerms terms;
+  terms.kinship = kinship;
   terms.self = node_id_;
   terms.owner = copy.owner;
   terms.now = env_.clock.wall_millis();
@@ -149,24 +151,41 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
   auto local = co_await place_.inspect(copy);
   if (!local) co_return unreadable(local.error());
   seen = std::move(local.value());
-  Classification decision = co_await compare(copy, seen, owner.value());
+  const Kinship kinship = co_await read_kinship(copy, seen, owner.value());
+  Classification decision = co_await compare(copy, seen, owner.value(), kinship);
   // After a start, it takes a moment until the clock is trusted.
   if (decision.verdict == SweepVerdict::quarantine && retry_after_ < kRetryMax / 2 &&
       needs_clock(seen, owner.value(), terms(copy)))
     co_return Classification{SweepVerdict::defer, std::move(decision.why)};
-  const std::optional<LocalCopy> part = committed_part(seen, owner.value(), terms(copy));
+  const std::optional<LocalCopy> part = committed_part(seen, owner.value(), terms(copy, kinship));
   if (decision.verdict == SweepVerdict::quarantine && part) {
     // A new owner's high watermark is too low until its epoch has begun.
     if (part->end > owner.value().hwm && retry_after_ < kRetryMax / 2)
       co_return Classification{SweepVerdict::defer, std::move(decision.why)};
-    Classification second = co_await compare(copy, *part, owner.value());
+    Classification second = co_await compare(copy, *part, owner.value(), kinship);
     if (second.verdict != SweepVerdict::quarantine) decision = std::move(second);
   }
   co_return decision;
 }
 
-Task<Classification> Sweep::compare(StaleCopy copy, const LocalCopy& seen, const Listing& owner) {
-  Classification decision = classify_stale_copy(seen, owner, terms(copy));
+// It matters only for the records that the owner has removed.
+Task<Kinship> Sweep::read_kinship(const StaleCopy& copy, const LocalCopy& seen,
+                                  const Listing& owner) {
+  if (!seen.log || seen.segments.empty() ||
+      seen.segments.front().base >= transfer::kept_range_of(owner).first)
+    co_return Kinship();
+  LogHistory own{*seen.log, seen.end, seen.epochs};
+  if (seen.may_lack_epochs) own.epochs_known_below = seen.segments.back().base;
+  auto read = [&fs = env_.fs, directory = copy.directory, own,
+               theirs = transfer::history_of(owner, copy.owner)] {
+    return transfer::read_kinship(fs, directory, own, theirs);
+  };
+  co_return co_await blocking(env_, "history of a stale copy", std::move(read));
+}
+
+Task<Classification> Sweep::compare(StaleCopy copy, const LocalCopy& seen, const Listing& owner,
+                                    Kinship kinship) {
+  Classification decision = classify_stale_copy(seen, owner, terms(copy, kinship));
   if (decision.verdict == SweepVerdict::reclaim && owner.opening != 0)
     decision = co_await confirm_history(copy, seen, std::move(decision));
   if (decision.verdict != SweepVerdict::reclaim || terms(copy).remote.empty()) co_return decision;

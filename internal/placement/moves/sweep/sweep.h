@@ -108,11 +108,13 @@ class Sweep {
   Task<Classification> classify_by_owner(StaleCopy copy, LocalCopy& seen);
   Task<Classification> confirm_history(StaleCopy copy, const LocalCopy& seen,
                                        Classification decision);
-  Task<Classification> compare(StaleCopy copy, const LocalCopy& seen, const Listing& owner);
+  Task<Classification> compare(StaleCopy copy, const LocalCopy& seen, const Listing& owner,
+                               Kinship kinship);
   Task<Result<Listing>> ask_owner(StaleCopy copy);
   Task<Classification> confirm_uploads(StaleCopy copy, const LocalCopy& seen,
                                        Classification decision);
-  SweepTerms terms(const StaleCopy& copy) const;
+  SweepTerms terms(const StaleCopy& copy, Kinship kinship = {}) const;
+  Task<Kinship> read_kinship(const StaleCopy& copy, const LocalCopy& seen, const Listing& owner);
 
   Env& env_;
   const std::string node_id_;

@@ -55,30 +55,27 @@ Classification quarantine_because(std::string why) {
   return {SweepVerdict::quarantine, std::move(why)};
 }
 
-// Whether the owner did not get its log from this node, but may have the same records: it is the
-// copy's source, or its log is as long. The proof is the caller's comparison of the bytes, which an
-// owner of an older release does not support.
-bool is_judged_by_bytes(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
-  const bool from_owner = !copy.copied_from.empty() && copy.copied_from == terms.owner;
-  return (from_owner || copy.end <= owner.hwm) && owner.opening != 0 &&
-         (!owner.marker || owner.marker->source != terms.self);
+bool came_from_here(const Listing& owner, const SweepTerms& terms) {
+  return !terms.replicated && owner.marker && owner.marker->source == terms.self;
 }
 
 // Returns why the owner's log cannot be shown to have come from this copy, or an empty string.
 std::string not_from_here(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
   if (!owner_has_records(owner) && terms.remote.empty() && owner.settled_below == Offset(0))
     return "the owner holds no records";
+  // The caller compares the bytes, which an owner of an older release does not support. That can
+  // suffice if the owner is the copy's source, or its log is as long.
+  const bool from_owner = !copy.copied_from.empty() && copy.copied_from == terms.owner;
+  const bool is_comparable = owner.opening != 0 && (from_owner || copy.end <= owner.hwm);
   if (terms.replicated) {
     if (terms.cuts_matter && copy.has_cut_files)
       return "its .cut files hold records that the owner's log lacks";
-  } else if (is_judged_by_bytes(copy, owner, terms)) {
-    // The owner's marker says nothing about this copy.
-  } else if (!owner.marker) {
-    return "the owner's records did not come from a move";
-  } else if (owner.marker->incarnation != owner.incarnation) {
-    return "the owner's move marker is from a different incarnation of the topic";
-  } else if (owner.marker->source != terms.self) {
-    return cat(clause_of(QuarantineReason::moved_on), owner.marker->source);
+  } else if (came_from_here(owner, terms) || !is_comparable) {
+    if (!owner.marker) return "the owner's records did not come from a move";
+    if (owner.marker->incarnation != owner.incarnation)
+      return "the owner's move marker is from a different incarnation of the topic";
+    if (owner.marker->source != terms.self)
+      return cat(clause_of(QuarantineReason::moved_on), owner.marker->source);
   }
   if (!copy.log) return "no file of this copy has a readable log id";
   if (owner.log != LogId(0) && owner.log != *copy.log) {
@@ -93,17 +90,13 @@ bool is_uploaded(const LocalCopy& copy, std::size_t i, const Listing& owner,
   return end_of(copy, i) <= terms.remote.end && listed(owner, copy.segments[i].base) == nullptr;
 }
 
-// Whether the owner has freed the segment's records as settled. They cannot be compared any more,
-// so it must be certain that the owner had the same records at those offsets.
-bool is_freed(const LocalCopy& copy, std::size_t i, const Listing& owner, Offset vouched,
-              const SweepTerms& terms) {
-  if (end_of(copy, i) > std::min(owner.settled_below, vouched)) return false;
-  if (terms.replicated)
-    return !terms.cuts_matter && copy.committed && end_of(copy, i) <= copy.committed->offset;
-  // Either the owner got its log from this copy, or the copy is of a move that never flipped.
-  return !is_judged_by_bytes(copy, owner, terms) ||
-         (copy.copied_from == terms.owner &&
-          (!owner.marker || owner.marker->move_id < copy.copied_by));
+// The sweep has its own rule for what has expired.
+bool is_finished(const LocalCopy& copy, std::size_t i, const Listing& owner,
+                 const SweepTerms& terms) {
+  const Offset end = end_of(copy, i);
+  return end > Offset(0) && end <= owner.settled_below &&
+         judge(Offset(end.value() - 1), terms.kinship, OwnerAnswer::freed) ==
+             RecordVerdict::finished;
 }
 
 // Describes a segment below `vouched` that is missing or shorter at the owner, if there is one.
@@ -113,7 +106,7 @@ std::string missing_there(const LocalCopy& copy, const Listing& owner, Offset vo
     const LocalSegment& s = copy.segments[i];
     if (s.base >= vouched || !has_records(copy, i) || expired(copy, i, terms, kNearExpiryMs))
       continue;
-    if (is_uploaded(copy, i, owner, terms) || is_freed(copy, i, owner, vouched, terms)) continue;
+    if (is_uploaded(copy, i, owner, terms) || is_finished(copy, i, owner, terms)) continue;
     const ListedSegment* there = listed(owner, s.base);
     if (there == nullptr) return cat("the owner lacks the segment at offset ", s.base);
     if ((s.sealed || there->sealed) && there->bytes < s.bytes) {
@@ -148,9 +141,11 @@ std::optional<LocalCopy> committed_part(const LocalCopy& copy, const Listing& ow
   part.segments.back().bytes = end.byte;
   part.segments.back().sealed = false;
   part.end = end.offset;
-  // Like a follower, it gives up what the owner's retention has removed.
+  // Like a follower, it gives up what the owner has removed. An earlier release lists no epochs, so
+  // only the absence of a promotion shows that it had the same records.
+  const Offset shared_end = owner.epochs.empty() ? end.offset : terms.kinship.shared_end;
   while (!part.segments.empty() && !owner.segments.empty() && !terms.remote.active() &&
-         end_of(part, 0) <= owner.segments.front().base) {
+         end_of(part, 0) <= std::min(owner.segments.front().base, shared_end)) {
     part.segments.erase(part.segments.begin());
   }
   part.empty_directory = part.segments.empty();
@@ -181,9 +176,8 @@ Classification classify_stale_copy(const LocalCopy& copy, const Listing& owner,
   }
   if (auto why = not_from_here(copy, owner, terms); !why.empty())
     return quarantine_because(std::move(why));
-  const Offset vouched = terms.replicated || is_judged_by_bytes(copy, owner, terms)
-                             ? owner.hwm
-                             : std::min(owner.hwm, owner.marker->promoted_hwm);
+  const Offset vouched =
+      came_from_here(owner, terms) ? std::min(owner.hwm, owner.marker->promoted_hwm) : owner.hwm;
   std::string missing = missing_there(copy, owner, vouched, terms);
   if (copy.end > vouched) {
     return quarantine_because(

@@ -7,6 +7,7 @@
 // none of them is missing there, and the copy does not extend past the end of that move. Otherwise
 // the copy is quarantined. A former replica needs no move to the owner, whose log must only reach
 // as far and have the same bytes. The same holds if the owner got its records from another node.
+// What the owner has freed cannot be compared, so judge() must call it finished.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -36,7 +37,8 @@ struct LocalCopy {
   // be committed.
   std::optional<seglog::Position> committed = {};
   std::string copied_from;  // the source of the move that installed it, if one did
-  RaftIndex copied_by{0};   // the id of that move
+  std::vector<EpochStart> epochs = {};
+  bool may_lack_epochs = false;  // in its last segment
   bool has_cut_files = false;
   bool empty_directory = false;  // apart from the temporary files of a replica that was never begun
 };
@@ -58,6 +60,7 @@ struct SweepTerms {
   bool cuts_matter = false;
   bool clock_trusted = false;  // if not, nothing counts as expired
   RemoteLog remote = {};       // at least as new as the owner's listing
+  Kinship kinship = {};        // of the copy and the owner
 };
 
 enum class SweepVerdict : std::uint8_t {

@@ -121,21 +121,14 @@ TEST(SweepRules, SegmentsThatTheOwnerHasFreed_AreReclaimedOnlyIfTheyWereTheSame)
   freed.segments = {{Offset(50), 100, false, std::nullopt}};
   EXPECT_EQ(verdict(copy(), freed), SweepVerdict::quarantine);
   freed.settled_below = Offset(50);
-  EXPECT_EQ(verdict(copy(), freed), SweepVerdict::reclaim);
-  freed.marker->promoted_hwm = Offset(25);
-  EXPECT_EQ(verdict(copy(), freed), SweepVerdict::quarantine);
-
-  // The owner got its log elsewhere, by the move 10.
-  freed.marker->source = "other";
-  freed.marker->move_id = RaftIndex(10);
   EXPECT_EQ(verdict(copy(), freed), SweepVerdict::quarantine);
   SweepTerms known = terms();
-  LocalCopy installed = copy();
-  installed.copied_from = known.owner = "new";
-  installed.copied_by = RaftIndex(9);
-  EXPECT_EQ(classify_stale_copy(installed, freed, known).verdict, SweepVerdict::quarantine);
-  installed.copied_by = RaftIndex(11);
-  EXPECT_EQ(classify_stale_copy(installed, freed, known).verdict, SweepVerdict::reclaim);
+  known.kinship = {.same_log = true, .shared_end = Offset(49), .presumed_end = Offset(50)};
+  EXPECT_EQ(classify_stale_copy(copy(), freed, known).verdict, SweepVerdict::quarantine);
+  known.kinship.shared_end = Offset(50);
+  EXPECT_EQ(classify_stale_copy(copy(), freed, known).verdict, SweepVerdict::reclaim);
+  freed.settled_below = Offset(49);
+  EXPECT_EQ(classify_stale_copy(copy(), freed, known).verdict, SweepVerdict::quarantine);
 }
 
 TEST(SweepRules, SWP_9_a_leftover_install_is_judged_like_any_copy) {
