@@ -323,7 +323,9 @@ class Describer {
   }
 
   void find_settled_mark() {
-    for (const std::string& name : fs_.list(copy_.directory).value_or(std::vector<std::string>())) {
+    const auto names = fs_.list(copy_.directory);
+    if (!names) return;
+    for (const std::string& name : names.value()) {
       if (const auto mark = seglog::parse_log_file_name(name, seglog::kSettledSuffix))
         copy_.settled_below = std::max(copy_.settled_below, std::min(*mark, copy_.first));
     }

@@ -24,6 +24,18 @@ std::optional<OffsetRange> stranded_in_note(std::string_view note) {
   return OffsetRange{Offset(*from), Offset(*from + *count)};
 }
 
+std::string_view clause_of(QuarantineReason reason) {
+  switch (reason) {
+    case QuarantineReason::moved_on:
+      return "the owner got its records from node ";
+    case QuarantineReason::cut_by_recovery:
+      return "holds data that recovery cut from the log";
+    case QuarantineReason::damaged_at_owner:
+      return "damaged at the owner and intact here: ";
+  }
+  return {};
+}
+
 std::optional<QuarantineReason> reason_in_note(std::string_view note) {
   using enum QuarantineReason;
   for (const QuarantineReason reason : {moved_on, cut_by_recovery, damaged_at_owner}) {

@@ -31,9 +31,10 @@ Change epochs(std::vector<EpochStart> of_copy, std::vector<EpochStart> of_owner,
 // The owner got the offsets below 60 by move 20, with the digest 9.
 Change receipt(std::optional<std::uint64_t> digest_of_copy) {
   return [=](Logs& logs) {
-    logs.owner.marker = MoveMarker{.move_id = RaftIndex(20),
-                                   .promoted_hwm = Offset(60),
-                                   .receipt = {.end = Offset(60), .digest = 9}};
+    MoveMarker& marker = logs.owner.marker.emplace();
+    marker.move_id = RaftIndex(20);
+    marker.promoted_hwm = marker.receipt.end = Offset(60);
+    marker.receipt.digest = 9;
     logs.copy.receipt_digest = digest_of_copy;
   };
 }
