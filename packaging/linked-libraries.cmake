@@ -13,6 +13,7 @@ function(linked_libraries out)
 endfunction()
 
 # Writes a bill of materials in the format CycloneDX, which vulnerability scanners read.
+# Debian's advisories name source packages. Trivy takes those from its own properties, and ignores `upstream`.
 function(write_sbom path version)
   cmake_host_system_information(RESULT system QUERY DISTRIB_ID)
   cmake_host_system_information(RESULT release QUERY DISTRIB_VERSION_ID)
@@ -20,10 +21,12 @@ function(write_sbom path version)
   linked_libraries(libraries)
   foreach(library ${libraries})
     string(REPLACE " " ";" words "${library}")
-    list(POP_FRONT words package number source)
+    list(POP_FRONT words package number source source_number)
     string(REPLACE "+" "%2B" escaped "${number}")
     list(APPEND components "{\"type\": \"library\", \"name\": \"${package}\", \"version\": \"${number}\", \
-\"purl\": \"pkg:deb/${system}/${package}@${escaped}?distro=${system}-${release}&upstream=${source}\"}")
+\"purl\": \"pkg:deb/${system}/${package}@${escaped}?distro=${system}-${release}&upstream=${source}\", \
+\"properties\": [{\"name\": \"aquasecurity:trivy:SrcName\", \"value\": \"${source}\"}, \
+{\"name\": \"aquasecurity:trivy:SrcVersion\", \"value\": \"${source_number}\"}]}")
   endforeach()
   list(JOIN components ",\n    " components)
   file(CONFIGURE OUTPUT "${path}" @ONLY CONTENT [[
