@@ -132,17 +132,19 @@ std::string tls_to_nodes() {
 }
 
 // HAProxy asks the system for a name only once. Its own resolver keeps asking, but does not know
-// /etc/hosts or search domains. So a node with a name gets a line for each.
+// /etc/hosts or search domains. So a node with a name gets a line for each. Both lines serve
+// while they are healthy, because HAProxy uses no backup server while any other server works.
 std::string server_lines(const Description& cluster, bool for_sqs) {
+  constexpr std::string_view kAsksNameServer =
+      " resolvers names init-addr none resolve-prefer ipv4 resolve-opts allow-dup-ip";
   std::string text;
   for (const bool by_dns : {false, true}) {
     for (const NodeDescription& node : cluster.nodes) {
       if (by_dns && !needs_name_server(node)) continue;
       const std::string name = cat(node.id, by_dns ? ":dns" : "");
-      text += cat("    server ", name, ' ', for_sqs ? node.sqs().text() : node.http.text(),
-                  for_sqs ? cat(" track narad_nodes/", name) : "",
-                  by_dns ? " backup resolvers names resolve-prefer ipv4 resolve-opts allow-dup-ip\n"
-                         : "\n");
+      text +=
+          cat("    server ", name, ' ', for_sqs ? node.sqs().text() : node.http.text(),
+              for_sqs ? cat(" track narad_nodes/", name) : "", by_dns ? kAsksNameServer : "", '\n');
     }
   }
   return text;
@@ -180,7 +182,6 @@ frontend narad_sqs
 
 backend narad_sqs_nodes
     balance roundrobin
-    option allbackups
     default-server init-addr libc,none on-marked-down shutdown-sessions )", tls_to_nodes(), "\n", server_lines(cluster, true));
 }
 
@@ -266,15 +267,19 @@ backend narad_nodes
     option httpchk GET /readyz?for=proxy
     # Such a node finishes its requests. The requests of a node that does not respond are ended.
     http-check expect status 200 error-status L7OKC
-    option allbackups
     default-server check check-sni )", kCommonNodeName, R"( inter 1s fastinter 250ms fall 2 rise 1 on-marked-down shutdown-sessions
     default-server init-addr libc,none )", tls_to_nodes(), "\n", server_lines(cluster, false));
   if (std::ranges::any_of(cluster.nodes, needs_name_server)) text += R"(
-# The backup servers take over if the names could not be resolved at the start, or have new addresses.
+# The :dns servers find the nodes whose names could not be resolved at the start, or have new addresses.
 resolvers names
     parse-resolv-conf
     accepted_payload_size 4096
     timeout resolve 5s
+    # While lookups fail, a server keeps its address, because giving it up would end its requests.
+    hold nx 24d
+    hold refused 24d
+    hold timeout 24d
+    hold other 24d
 )";
   return cluster.sqs ? text + haproxy_sqs_config(cluster) : text;
 }
