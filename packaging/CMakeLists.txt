@@ -7,7 +7,7 @@ install(FILES systemd/sysusers.conf DESTINATION lib/sysusers.d RENAME narad.conf
 install(FILES systemd/tmpfiles.conf DESTINATION lib/tmpfiles.d RENAME narad.conf)
 install(FILES ../README.md DESTINATION ${doc})
 install(DIRECTORY ../docs DESTINATION ${doc})
-install(FILES narad.json narad.default narad.logrotate DESTINATION share/narad)
+install(FILES narad.json narad.default narad.logrotate narad.needrestart DESTINATION share/narad)
 install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION share/narad/monitoring)
 install(CODE "
   set(NARAD_SOURCE [[${CMAKE_SOURCE_DIR}]])

@@ -39,9 +39,10 @@ set(CPACK_RPM_SPEC_MORE_DEFINE
   "%define __os_install_post %{nil}\n%define _build_id_links none\nPackager: ${CPACK_PACKAGE_CONTACT}")
 set(CPACK_RPM_USER_FILELIST
   "%config(noreplace) /etc/narad/narad.json" "%config(noreplace) /etc/default/narad"
-  "%config(noreplace) /etc/logrotate.d/narad")
+  "%config(noreplace) /etc/logrotate.d/narad" "%config(noreplace) /etc/needrestart/conf.d/narad-package.conf")
 set(CPACK_RPM_EXCLUDE_FROM_AUTO_FILELIST_ADDITION
-  /etc/default /etc/logrotate.d /usr/libexec /usr/lib/systemd /usr/lib/systemd/system /usr/lib/sysusers.d /usr/lib/tmpfiles.d
+  /etc/default /etc/logrotate.d /etc/needrestart /etc/needrestart/conf.d
+  /usr/libexec /usr/lib/systemd /usr/lib/systemd/system /usr/lib/sysusers.d /usr/lib/tmpfiles.d
   /usr/share/man /usr/share/man/man1 /usr/share/man/man5 /usr/share/bash-completion
   /usr/share/bash-completion/completions /usr/share/zsh /usr/share/zsh/site-functions /usr/share/fish
   /usr/share/fish/vendor_completions.d)

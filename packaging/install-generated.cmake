@@ -30,17 +30,16 @@ configure_file("${here}/systemd/narad.service.in" "${work}/narad.service" @ONLY)
 install_as("${work}/narad.service" "${unit_directory}/narad.service")
 
 # ---- the configuration: only a system-wide installation writes to /etc, and it replaces nothing there
-if(prefix STREQUAL "/usr")
-  if(NOT EXISTS "$ENV{DESTDIR}/etc/narad/narad.json")
-    install_as("${here}/narad.json" /etc/narad/narad.json)
+macro(install_configuration source destination)
+  if(prefix STREQUAL "/usr" AND NOT EXISTS "$ENV{DESTDIR}${destination}")
+    install_as("${here}/${source}" "${destination}")
   endif()
-  if(NOT EXISTS "$ENV{DESTDIR}/etc/default/narad")
-    install_as("${here}/narad.default" /etc/default/narad)
-  endif()
-  if(NOT EXISTS "$ENV{DESTDIR}/etc/logrotate.d/narad")
-    install_as("${here}/narad.logrotate" /etc/logrotate.d/narad)
-  endif()
-endif()
+endmacro()
+install_configuration(narad.json /etc/narad/narad.json)
+install_configuration(narad.default /etc/default/narad)
+install_configuration(narad.logrotate /etc/logrotate.d/narad)
+# An operator's own override is probably named narad.conf, and dpkg would stop to ask about that file.
+install_configuration(narad.needrestart /etc/needrestart/conf.d/narad-package.conf)
 
 # ---- manual pages and completions
 run(${NARAD_COMMAND} man --dir "${work}/man")
