@@ -245,7 +245,8 @@ defaults
     # Ends a long poll when its client leaves, so that no message is leased to nobody.
     option abortonclose
     # Only a request that has reached no node is sent to another.
-    retries 3
+    # A node with a name has two servers, so several attempts may go to the same node.
+    retries 10
     retry-on conn-failure
     option redispatch 1
 .if version_atleast(2.6)
