@@ -9,6 +9,7 @@
 
 #include "internal/messages/ingress/compaction.h"
 #include "internal/messages/ingress/frame_buffer.h"
+#include "internal/messages/ingress/mirror_gate.h"
 #include "internal/messages/ingress/wal.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
@@ -26,9 +27,6 @@ constexpr Nanos kGatherMax = std::chrono::milliseconds(10);  // caps gather() af
 // Writing this much takes about as long as the sync, so a larger group would save little.
 constexpr std::size_t kGatherBytesMax = 64u << 10;
 constexpr std::size_t kGatheredRecords = 16;
-constexpr Nanos kHeldBackMax = std::chrono::seconds(3);
-// Requests up to this size are not held back, as long as they stay within the bytes for a second.
-constexpr std::uint64_t kSmallRequestBytes = 4u << 10, kSmallBytesPerSecond = 32u << 10;
 constexpr Nanos kCompactionRetry = std::chrono::seconds(10);
 // One job compacts about this many full segments. The dispatcher's disk reads wait for the job.
 constexpr std::uint64_t kRunSegments = 4;
@@ -43,10 +41,6 @@ struct Group {
   std::shared_ptr<GroupCopies> copies;      // null if no message is mirrored
 };
 using GroupPtr = std::shared_ptr<Group>;
-
-std::uint64_t memory_of(const Message& m) {
-  return sizeof(Message) + sizeof(DurableRecord) + 64 + m.topic.size() + m.bytes();
-}
 
 // The writer's state, copied to the loop after each job that used it.
 struct WriterState {
@@ -139,14 +133,7 @@ struct Ingress::Impl {
   std::optional<Error> refusal(std::uint64_t bytes) const;
   std::optional<Error> refusal_for_home(const Message& message) const;
   bool group_full(std::uint64_t bytes) const;
-  bool is_held_back(const Message& message) const {
-    return o.mirrors != nullptr && o.mirrors->holds_back(message, open_group->frames.size());
-  }
-  bool waits_for_mirrors(const Message& message) const {
-    return is_held_back(message) || (o.mirrors != nullptr && o.mirrors->is_in_doubt(message));
-  }
   Task<Result<void>> wait_for_mirrors(std::span<const MessagePtr> messages);
-  bool passes_as_small(std::span<const MessagePtr> messages);
   Task<std::optional<Error>> admit(std::uint64_t bytes, std::size_t count);
   void stage(const MessagePtr& message, std::size_t bytes);
   Task<void> wait_for(Group& group);
@@ -219,8 +206,8 @@ struct Ingress::Impl {
   std::size_t flying = 0;  // bytes being written
   Nanos last_write{0};     // how long the last write and its sync took
   FrameBuffer spare;
-  Nanos small_since{0};
-  std::uint64_t small_bytes = 0;  // that have passed a full window since then
+  MirrorGate gate{env, o.mirrors, [this] { return state == State::open; },
+                  [this] { return open_group->frames.size(); }};
 
   std::deque<SegmentInfo> sealed;
   std::uint64_t sealed_bytes = 0;
@@ -300,36 +287,10 @@ bool Ingress::Impl::group_full(std::uint64_t bytes) const {
   return staged != 0 && staged + bytes > o.group_bytes_max;
 }
 
-// Large requests would otherwise take every turn.
-bool Ingress::Impl::passes_as_small(std::span<const MessagePtr> messages) {
-  if (env.clock.mono() - small_since >= std::chrono::seconds(1)) {
-    small_since = env.clock.mono();
-    small_bytes = 0;
-  }
-  std::uint64_t bytes = 0;
-  for (const MessagePtr& message : messages) bytes += memory_of(*message);
-  if (bytes > kSmallRequestBytes || small_bytes + bytes > kSmallBytesPerSecond) return false;
-  small_bytes += bytes;
-  return true;
-}
-
-// Slows producers to the speed of the links, and refuses what too few mirrors would take. Nothing
-// is written yet, so a refusal is safe to retry.
 Task<Result<void>> Ingress::Impl::wait_for_mirrors(std::span<const MessagePtr> messages) {
-  const Nanos until = env.clock.mono() + kHeldBackMax;
-  while (state == State::open && is_held_back(*messages.front()) && !passes_as_small(messages)) {
-    if (env.clock.mono() >= until) {
-      stats.refused += messages.size();
-      co_return Error(Errc::unavailable,
-                      "messages arrive faster than this node can copy them to the other nodes, so "
-                      "these were not stored; retry later");
-    }
-    (void)co_await o.mirrors->window_changed().wait_for(until - env.clock.mono());
-  }
-  if (state != State::open || !o.mirrors->is_in_doubt(*messages.front())) co_return ok();
-  const Result<void> room = co_await o.mirrors->find_room(messages);
-  if (!room) stats.refused += messages.size();
-  co_return room;
+  const Result<void> passed = co_await gate.pass(messages);
+  if (!passed) stats.refused += messages.size();
+  co_return passed;
 }
 
 // Waits for space in the open group. Returns the reason if the records are refused.
@@ -375,7 +336,7 @@ Task<Result<Sequence>> Ingress::accept(MessagePtr message) {
   auto self = impl_;
   if (self->o.correct_times) self->o.correct_times(std::span(&message, 1));
   NARAD_CO_TRY(const std::size_t bytes, checked_frame_bytes(*message));
-  if (self->waits_for_mirrors(*message)) {
+  if (self->gate.stops(*message)) {
     NARAD_CO_TRY(co_await self->wait_for_mirrors(std::span(&message, 1)));
   }
   if (auto error = self->refusal_for_home(*message)) {
@@ -404,7 +365,7 @@ Task<Result<Sequence>> Ingress::accept_batch(std::vector<MessagePtr> messages) {
   auto self = impl_;
   NARAD_ASSERT(!messages.empty());
   if (self->o.correct_times) self->o.correct_times(messages);
-  if (self->waits_for_mirrors(*messages.front())) {
+  if (self->gate.stops(*messages.front())) {
     NARAD_CO_TRY(co_await self->wait_for_mirrors(messages));
   }
   std::vector<std::size_t> sizes(messages.size());

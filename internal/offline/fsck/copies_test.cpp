@@ -204,6 +204,10 @@ TEST(Copies, OwnerHasEveryRecord_IsANoteUntilTheOwnersCopyIsDamaged) {
 TEST(Copies, RecordsThatRetentionRemovedAtTheOwner_AreNotStranded) {
   Quarantine q(kWhy);
   must(q.n2->remove(segment_in(kPartition, 0)));
+  // Retention would have removed the segment's digests too, so the owner has lost these records.
+  const Report lost = check_copies({{q.n1.get(), kQuarantined}, {q.n2.get(), kPartition}});
+  EXPECT_EQ(lost.copies.at(0).stranded->records, 30u) << lost.text();
+  must(q.n2->remove(join_path(kPartition, "00000000000000000000.sum")));
   const Report report = check_copies({{q.n1.get(), kQuarantined}, {q.n2.get(), kPartition}});
   EXPECT_EQ(report.copies.at(0).stranded->records, 5u) << report.text();
   EXPECT_THAT(report.copies.at(1).marker->receipt_why, HasSubstr("retention"));

@@ -130,11 +130,12 @@ TEST_F(TieredFiles, LostDirectory_AdvisesAResetFromTheStore) {
   EXPECT_THAT(check().text(), HasSubstr("reset-partition orders 0 --from-store"));
 }
 
-TEST_F(TieredFiles, QuarantinedCopyOfUploadedRecords_IsRedundant) {
+TEST_F(TieredFiles, QuarantinedCopyOfUploadedRecords_IsUnprovenWithoutTheStore) {
   remove_below(Offset(25));
   quarantine_a_copy("the owner holds no records");
   remove_below(Offset(50));
-  EXPECT_THAT(notes(), ElementsAre("copy_redundant"));
+  EXPECT_THAT(problems(), ElementsAre("copy_unproven"));
+  EXPECT_FALSE(check().damaged());
 }
 
 TEST_F(TieredFiles, CopyIsAheadOfARestoredOwner_HasOnlyItsLocalRecordsStranded) {
@@ -143,13 +144,6 @@ TEST_F(TieredFiles, CopyIsAheadOfARestoredOwner_HasOnlyItsLocalRecordsStranded) 
   const Report report = check();
   ASSERT_THAT(testing::codes(report, Kind::problem), ElementsAre("copy_stranded"));
   EXPECT_THAT(report.copies.at(0).stranded->offsets, ElementsAre(Span{50, 60}));
-}
-
-TEST_F(TieredFiles, CopyWasQuarantinedBecauseOfTheStore_IsNotCalledRedundant) {
-  quarantine_a_copy("the object store lacks the segment at offset 25");
-  remove_below(Offset(50));
-  EXPECT_THAT(problems(), ElementsAre("copy_unproven"));
-  EXPECT_FALSE(check().damaged());
 }
 
 }  // namespace

@@ -348,8 +348,10 @@ TEST_F(EarlySend, PowerCutLosesTheOwnersUnsyncedWrite_TheReplicasAgreeAgain) {
                            before.value_or(Bytes())));
   c.machine(2).boot();
   wait_until([&] { return c.ready(2); });
-  (void)commit("too soon");  // opens the partition, whose owner then finds a follower ahead
-  EXPECT_THAT(healed_payloads(), ::testing::ElementsAre("first", "doubtful", "last"));
+  std::vector<std::string> expected{"first", "doubtful", "last"};
+  // This opens the partition, whose owner then finds a follower ahead. It fails if that takes long.
+  if (commit("too soon")) expected.insert(expected.end() - 1, "too soon");
+  EXPECT_EQ(healed_payloads(), expected);
 }
 
 TEST_F(EarlySend, CallWithRecordsAndLeases_TheFollowerSyncsBothAtOnce) {

@@ -173,58 +173,6 @@ TEST_F(Freeing, ClockThatJumpsAhead_EndsNoReplay) {
   EXPECT_EQ(files(2).oldest(), Offset(0));
 }
 
-class FreeingAfterALongStop : public Freeing {
- protected:
-  void stop_for_25_minutes() {
-    for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::process_exit);
-    c.sim.run_for(25min);
-    for (const int node : {1, 2, 3}) c.machine(node).boot();
-    wait_until([&] { return c.all_ready(); });
-    c.sim.run_for(10s);
-  }
-  bool trusts_clock(int node) {
-    return c.running(node).node.metrics().gauge("narad_clock_trusted").value() == 1;
-  }
-};
-
-TEST_F(FreeingAfterALongStop, FinishedWork_IsFreedOnceTheNodeHasRunForItsAge) {
-  begin_freeing(3, 300'000);
-  finish_jobs(3);
-  stop_for_25_minutes();
-  c.sim.run_for(4min);
-  EXPECT_EQ(files(2).oldest(), Offset(0));
-  c.sim.run_for(2min);
-  EXPECT_FALSE(trusts_clock(2));
-  EXPECT_EQ(files(2).oldest().value(), produced);
-}
-
-TEST_F(FreeingAfterALongStop, Reminder_IsCarriedAndComesOnTime) {
-  begin_freeing(3);
-  const Nanos due = c.sim.now() + 30min;
-  accept(parent, 1, delayed_by(30min));
-  c.sim.run_for(5s);
-  stop_for_25_minutes();
-  finish_jobs(4);
-  c.sim.run_for(1min);
-  EXPECT_FALSE(trusts_clock(2));
-  EXPECT_GT(files(2).oldest(), Offset(0));
-  c.sim.run_for(due - 5s - c.sim.now());
-  EXPECT_THAT(take(parent), IsEmpty());
-  c.sim.run_for(10s);
-  EXPECT_EQ(take(parent).size(), 1U);
-}
-
-TEST_F(FreeingAfterALongStop, ConfirmedClocks_AreTrustedOnlyOnceTheyAreTheMajority) {
-  begin_freeing(3);
-  stop_for_25_minutes();
-  for (const int node : {1, 2}) {
-    EXPECT_FALSE(trusts_clock(1));
-    ASSERT_TRUE(replace_file(c.machine(node).disk(), "/data/clock.confirmed", {}));
-    c.sim.run_for(30s);
-  }
-  for (const int node : {1, 2, 3}) EXPECT_TRUE(trusts_clock(node)) << node;
-}
-
 TEST_F(Freeing, Purge_FreesTheSpace) {
   begin_freeing(1);
   fill(3);

@@ -123,11 +123,11 @@ TEST(SweepRules, SegmentsThatTheOwnerHasFreed_AreReclaimedOnlyIfTheyWereTheSame)
   freed.settled_below = Offset(50);
   EXPECT_EQ(verdict(copy(), freed), SweepVerdict::quarantine);
   SweepTerms known = terms();
-  known.kinship = {.same_log = true, .shared_end = Offset(49), .presumed_end = Offset(50)};
+  known.kinship = {.same_log = true, .shared_end = Offset(29), .presumed_end = Offset(50)};
   EXPECT_EQ(classify_stale_copy(copy(), freed, known).verdict, SweepVerdict::quarantine);
-  known.kinship.shared_end = Offset(50);
+  known.kinship.shared_end = Offset(30);
   EXPECT_EQ(classify_stale_copy(copy(), freed, known).verdict, SweepVerdict::reclaim);
-  freed.settled_below = Offset(49);
+  freed.settled_below = Offset(29);
   EXPECT_EQ(classify_stale_copy(copy(), freed, known).verdict, SweepVerdict::quarantine);
 }
 
