@@ -18,8 +18,9 @@ class FreeingAfterALongStop : public QueueTest {
   // Fills about that many segments.
   void finish_jobs(int segments) {
     for (int i = 0; i < segments * 3; ++i) produce(5);
-    for (const api::LeasedMessage& job : take(parent))
-      ASSERT_TRUE(settle(parent, job, SettleMode::ack));
+    for (auto jobs = take(parent); !jobs.empty(); jobs = take(parent)) {
+      for (const api::LeasedMessage& job : jobs) ASSERT_TRUE(settle(parent, job, SettleMode::ack));
+    }
   }
   seglog::LogView files(int node) {
     return seglog::view_closed(c.machine(node).disk(), "/data/topics/orders/p00000").value().view;
