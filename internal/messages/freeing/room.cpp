@@ -13,6 +13,14 @@ namespace {
 constexpr Nanos kRoomPatience = std::chrono::seconds(10);
 constexpr Nanos kRoomRetryDelay = std::chrono::milliseconds(200);
 
+// Returns the node's replica of the partition, unless it is in sync or gone.
+const PartitionReplica* new_replica(const metastore::State& view, const TopicPartition& id,
+                                    const std::string& node) {
+  const Assignment* row = view.assignment(id.topic, id.partition);
+  const PartitionReplica* own = row != nullptr && row->used ? row->replica_on(node) : nullptr;
+  return own != nullptr && !row->is_in_sync(*own) ? own : nullptr;
+}
+
 }  // namespace
 
 void Relief::publish_freeable(const std::vector<Volume>& volumes) {
@@ -23,6 +31,10 @@ void Relief::publish_freeable(const std::vector<Volume>& volumes) {
     for (const std::string& disk : volume.disks) by_disk[disk] = by_volume[volume.id];
   }
   uses_.partitions.health().set_freeable(std::move(by_disk));
+  std::erase_if(incoming_, [this](const auto& item) {
+    return new_replica(*uses_.metastore.view(), item.first,
+                       uses_.partitions.data().identity().node_id) == nullptr;
+  });
 }
 
 std::uint64_t Relief::freeable_in(const TopicPartition& id) const {
@@ -48,14 +60,7 @@ Task<void> Relief::make_room_for(TopicPartition id, placement::AskSize ask_size,
                                  std::uint32_t max_disk_percent) {
   const std::string& self = uses_.partitions.data().identity().node_id;
   const metastore::ViewPtr view = uses_.metastore.view();
-  // Returns the replica on this node, unless it is in sync or gone.
-  const auto new_replica = [&](const TopicPartition& of) -> const PartitionReplica* {
-    const Assignment* row = view->assignment(of.topic, of.partition);
-    const PartitionReplica* own = row != nullptr && row->used ? row->replica_on(self) : nullptr;
-    return own != nullptr && !row->is_in_sync(*own) ? own : nullptr;
-  };
-  std::erase_if(incoming_, [&](const auto& item) { return new_replica(item.first) == nullptr; });
-  const PartitionReplica* replica = new_replica(id);
+  const PartitionReplica* replica = new_replica(*view, id, self);
   // A call that is repeated must not wait again, or the copy would never begin.
   if (replica == nullptr || !any_topic_frees() || !incoming_.try_emplace(id, 0).second) co_return;
   const Assignment& row = *view->assignment(id.topic, id.partition);
@@ -66,7 +71,7 @@ Task<void> Relief::make_room_for(TopicPartition id, placement::AskSize ask_size,
   if (volume == volumes_.end()) co_return;
   std::uint64_t needed = kept_from_copies(volume->space.total, max_disk_percent);
   for (const auto& [other, bytes] : incoming_) {
-    const PartitionReplica* place = new_replica(other);
+    const PartitionReplica* place = new_replica(*view, other, self);
     if (place == nullptr || place->disk != replica->disk) continue;
     const auto known = replicas_.find(other);
     needed += bytes - std::min(bytes, known != replicas_.end() ? known->second.bytes : 0);

@@ -8,6 +8,7 @@
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/scan.h"
 #include "pkg/seglog/sums.h"
 
 namespace narad::transfer {

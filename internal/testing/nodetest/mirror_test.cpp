@@ -1,5 +1,6 @@
 // Mirrors of the ingress WAL, on whole nodes. Node 1 accepts the messages, and node 2 is its first
 // mirror.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "internal/replication/mirror/takeover.h"

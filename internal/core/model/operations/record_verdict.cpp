@@ -25,7 +25,10 @@ void follow_receipt(const LogHistory& copy, const LogHistory& owner, Kinship& ki
   if (!owner.marker || copy.receipt_digest != owner.marker->receipt.digest) return;
   const Offset end = std::min(owner.marker->receipt.end, owner.marker->promoted_hwm);
   kinship.shared_end = std::max(kinship.shared_end, std::min(end, kinship.parted_at));
-  if (copy.epochs.empty()) kinship.parted_at = std::min(kinship.parted_at, end);
+  // A copy that was made from the owner later has those bytes too, and goes on as the owner does.
+  const bool is_later = copy.staged || !copy.epochs.empty() ||
+                        (copy.marker && copy.marker->move_id > owner.marker->move_id);
+  if (!is_later) kinship.parted_at = std::min(kinship.parted_at, end);
 }
 
 // A log only grows while it is open. Under another opening, its disk may have been restored.

@@ -60,6 +60,10 @@ TEST(RecordVerdicts, EachHistoryAndAnswer_GiveTheVerdictOfTheTable) {
     failover(logs);
     logs.owner.log = LogId(8);
   };
+  const Change staged_with_receipt = [](Logs& logs) {
+    staged("n1", 5)(logs);
+    receipt(9)(logs);
+  };
   const std::vector<Row> rows{
       {"the owner has it", nothing, 10, Answer::equal, held},
       {"the owner has another", failover, 10, Answer::lacks, stranded},
@@ -81,6 +85,8 @@ TEST(RecordVerdicts, EachHistoryAndAnswer_GiveTheVerdictOfTheTable) {
       {"beyond the receipt", receipt(9), 60, Answer::freed, stranded},
       {"another digest", receipt(1), 10, Answer::freed, unproven},
       {"staged under this opening", staged("n1", 5), 99, Answer::freed, finished},
+      {"and beyond the receipt of an earlier move", staged_with_receipt, 99, Answer::freed,
+       finished},
       {"staged under another", staged("n1", 4), 99, Answer::freed, presumed},
       {"the same, and expired", staged("n1", 4), 99, Answer::expired, unproven},
       {"staged from another node", staged("n2", 5), 10, Answer::freed, unproven},
