@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "cmd/narad/cluster/quarantine_view.h"
+#include "internal/core/model/operations/presumed_note.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -163,6 +164,19 @@ TEST(CopyPages, UnreadableDataAndASilentOwner_AreNamedAsTheLoss) {
   report.salvaged_at = UnixMillis(1783615000000);
   EXPECT_TRUE(loss_page(report).ends_with("removing the copy loses its unreadable data\n"));
   EXPECT_EQ(read_copy_report("{}").error().code(), Errc::data_loss);
+}
+
+TEST(CopyPages, RecordsThatArePresumablyFinished_AreNotCalledUnreadable) {
+  CopyReportBody report = stranded_copy();
+  report.parts[0].stranded = 0;
+  report.parts[0].unreadable = {std::string(kPresumedNote)};
+  report.salvaged_at = UnixMillis(1783615000000);
+  EXPECT_TRUE(loss_page(report).ends_with(
+      "  skipped       2 records that consumers have finished, unless the owner's disk was "
+      "restored\nremoving the copy loses the skipped records\n"));
+  EXPECT_NE(why_partial(report).find("narad fsck salvage /d/p0.quarantine --to FILE"),
+            std::string::npos);
+  EXPECT_TRUE(removal_refusal(report).ends_with(why_partial(report)));
 }
 
 TEST(QuarantinePage, NothingThere_IsSaidOnlyIfAllHaveAnswered) {

@@ -64,10 +64,9 @@ Task<Result<int>> salvage_copy(Session& s) {
   } else {
     print_json(s.terminal, done.body);
   }
-  if (!has_unreadable(done.report)) co_return 0;
-  complain(s.terminal,
-           "a part of the copy cannot be read, so its records cannot be returned. Removing the "
-           "copy needs --accept-loss");
+  const std::string why = why_partial(done.report);
+  if (why.empty()) co_return 0;
+  complain(s.terminal, why);
   co_return kRefused;
 }
 

@@ -5,6 +5,7 @@
 
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/view_parts.h"
+#include "internal/core/model/operations/presumed_note.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -27,6 +28,14 @@ std::string stranded_text(const PartReport& part) {
   return out;
 }
 
+bool has_presumed(const PartReport& part) {
+  return std::ranges::count(part.unreadable, kPresumedNote) > 0;
+}
+
+bool has_gaps(const PartReport& part) {
+  return part.unreadable.size() > (has_presumed(part) ? 1U : 0U);
+}
+
 std::string part_lines(const CopyReportBody& report, const PartReport& part) {
   const auto line = [](std::string_view label, std::string_view text) {
     return cat("  ", left(label, 14), text, "\n");
@@ -41,7 +50,11 @@ std::string part_lines(const CopyReportBody& report, const PartReport& part) {
   if (part.at_owner > 0 || (is_partition && part.unconfirmed.empty())) {
     out += line("at the owner", counted(part.at_owner, "record"));
   }
-  if (part.acked > 0) {
+  if (has_presumed(part)) {
+    out +=
+        line("skipped", cat(counted(part.acked, "record"),
+                            " that consumers have finished, unless the owner's disk was restored"));
+  } else if (part.acked > 0) {
     out += line("acked", cat(counted(part.acked, "record"),
                              " that only this copy holds; consumers have "
                              "acked them, so a salvage leaves them out"));
@@ -52,7 +65,9 @@ std::string part_lines(const CopyReportBody& report, const PartReport& part) {
   if (part.unreadable_records > 0) {
     out += line("unreadable", cat("at least ", counted(part.unreadable_records, "record")));
   }
-  for (const std::string& what : part.unreadable) out += line("unreadable", what);
+  for (const std::string& what : part.unreadable) {
+    if (what != kPresumedNote) out += line("unreadable", what);
+  }
   return out;
 }
 
@@ -81,9 +96,18 @@ std::uint64_t total_of(const CopyReportBody& report, std::uint64_t PartReport::*
   return sum;
 }
 
-bool has_unreadable(const CopyReportBody& report) {
-  return std::ranges::any_of(report.parts,
-                             [](const PartReport& part) { return !part.unreadable.empty(); });
+std::string why_partial(const CopyReportBody& report) {
+  if (std::ranges::any_of(report.parts, has_gaps)) {
+    return "a part of the copy cannot be read, so its records cannot be returned. Removing the "
+           "copy needs --accept-loss";
+  }
+  if (std::ranges::none_of(report.parts, has_presumed)) return {};
+  return cat(
+      "the owner has finished the skipped offsets, but has reopened its log since the copy was "
+      "made, so it may have had other records there. If its disk was restored, export the records "
+      "on node ",
+      report.node, " with narad fsck salvage ", shell_path(report.path),
+      " --to FILE. Otherwise remove the copy with --accept-loss");
 }
 
 Result<CopyReportBody> read_copy_report(std::string body) {
@@ -122,8 +146,9 @@ std::string loss_page(const CopyReportBody& report) {
     return cat(parts, "no undelivered record is lost by removing the copy: ",
                report.salvaged_at != UnixMillis(0)
                    ? cat("it was salvaged at ", time_text(report.salvaged_at))
-               : total_of(report, &PartReport::at_owner) > 0 ? "the owner holds all of its records"
-                                                             : "it holds none",
+               : total_of(report, &PartReport::at_owner) > 0
+                   ? "the owner holds or has finished all of its records"
+                   : "it holds none",
                "\n");
   }
   std::string lost;
@@ -131,12 +156,17 @@ std::string loss_page(const CopyReportBody& report) {
     lost = cat(counted(records, "record"),
                all_compared(report) ? " found nowhere else" : " that may exist nowhere else");
   }
-  if (has_unreadable(report)) lost += cat(lost.empty() ? "" : ", and ", "its unreadable data");
+  if (lost.empty() && std::ranges::any_of(report.parts, has_presumed)) lost = "the skipped records";
+  if (std::ranges::any_of(report.parts, has_gaps))
+    lost += cat(lost.empty() ? "" : ", and ", "its unreadable data");
   return cat(parts, "removing the copy loses ", lost, "\n");
 }
 
 std::string removal_refusal(const CopyReportBody& report) {
   std::string out = report.dry_run ? "the copy would not be removed: " : "nothing was removed: ";
+  if (total_of(report, &PartReport::stranded) == 0 &&
+      std::ranges::any_of(report.parts, has_presumed))
+    return out + why_partial(report);
   if (only_here(report) == 0) {
     out +=
         "a part of the copy cannot be read. Inspect it on its node with narad fsck --allow-live ";

@@ -15,7 +15,8 @@ using responses::CopyReportBody;
 Result<CopyReportBody> read_copy_report(std::string body);
 // Returns the sum of one count over all parts.
 std::uint64_t total_of(const CopyReportBody& report, std::uint64_t PartReport::* count);
-bool has_unreadable(const CopyReportBody& report);
+// Returns why a salvage leaves records that may be needed, or an empty string if it does not.
+std::string why_partial(const CopyReportBody& report);
 
 // Returns "narad cluster quarantine VERB NODE PATH", quoted for a shell.
 std::string quarantine_command_line(std::string_view verb, std::string_view node,

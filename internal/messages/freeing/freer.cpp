@@ -320,9 +320,9 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   Visit visit{id, std::move(view), topic, *row, std::move(found), std::move(planned)};
   Plan& plan = visit.plan;
   if (plan.copied <= entry.examined) plan.copied = Offset(0);
-  // The destination of a move expects no new segment after the freeze.
+  // The destination of a move may need finished work gone, but no new segment after the freeze.
   if (!row->target_node.empty()) {
-    plan.seal = false;
+    plan.seal = plan.seal && wanted > Offset(0) && !row->freeze_armed;
     plan.carry_below = Offset(0);
   }
   schedule_next_visit(visit, terms, entry);
@@ -495,8 +495,9 @@ Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
 Task<Result<void>> Freer::seal(const Visit& visit) {
   const storage::OpenPartition& owned = *visit.found.owned;
   const Assignment* row = uses_.metastore.view()->assignment(visit.id.topic, visit.id.partition);
-  if (row == nullptr || !row->target_node.empty() || !owned.log->accepts_commits())
-    co_return Error(Errc::unavailable, "the partition is moving, or takes no commits");
+  // A freeze that is armed later waits for the seal, as it does for a commit.
+  if (row == nullptr || row->freeze_armed || !owned.log->accepts_commits())
+    co_return Error(Errc::unavailable, "the partition is frozen, or takes no commits");
   if (owned.log->view()->active.base != visit.found.log.segments.back().base) co_return ok();
   NARAD_CO_TRY(co_await owned.log->seal());
   if (const auto role = owned.role) role->call_followers();

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/core/model/operations/presumed_note.h"
 #include "pkg/base/shorten.h"
 
 namespace narad::quarantine {
@@ -56,11 +57,9 @@ void count_stranded(PartReport& report, std::optional<Offset> offset, std::uint6
 }
 
 void count_presumed(PartReport& report) {
-  constexpr std::string_view kNote =
-      "skipped: the owner has finished these offsets, and had the same records unless its disk was "
-      "restored. If it was, export them with narad fsck salvage";
   ++report.acked;
-  if (std::ranges::count(report.unreadable, kNote) == 0) count_unreadable(report, kNote, 0);
+  if (std::ranges::count(report.unreadable, kPresumedNote) == 0)
+    count_unreadable(report, kPresumedNote, 0);
 }
 
 void count_unreadable(PartReport& report, std::string_view what, std::uint64_t records) {

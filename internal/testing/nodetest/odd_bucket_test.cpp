@@ -151,7 +151,8 @@ TEST_F(OddBucket, ObjectIsAStubInAnUnknownClass_IsNotReportedAsLost) {
   bucket.archive_class = "OFFSITE";
   restart_all();
   for (int i = 0; i < 5; ++i) {
-    (void)consume_once(*this, 1, topic);
+    const auto got = consume_once(*this, 1, topic);
+    EXPECT_TRUE(got ? got.value().empty() : got.error().code() == Errc::unavailable);
     sim.run_for(10s);
   }
   EXPECT_THAT(troubles(), ::testing::Not(Contains(HasSubstr("bytes instead of"))));

@@ -97,6 +97,18 @@ TEST_F(Room, NoDiskHasRoom_TheDryRunAndTheDrainNameTheDiskAndTheBytes) {
   EXPECT_THAT(on(2, admin(2).lacks_of_room()), ::testing::IsEmpty());
 }
 
+class RoomWithOneSegment : public Room {
+ protected:
+  NodeOptions node_options() override { return Running::options(); }
+};
+
+TEST_F(RoomWithOneSegment, PartitionFitsOnlyWithoutItsFinishedWork_AMoveOfOneCopySealsIt) {
+  const Topic moving = create_on(2);
+  add_jobs(moving, true);
+  narrow_disk(4);
+  EXPECT_TRUE(move_to(*this, moving, 4));
+}
+
 using SlowDisk = FourNodes;
 
 TEST_F(SlowDisk, OnANodeThatOnlyFollows_IsMeasuredAndTheReplicaStays) {

@@ -99,6 +99,11 @@ inline constexpr const char* kFreeingScenario = "freeing";
 sim::Plan freeing_plan_of(std::uint64_t seed);
 std::vector<std::string> freeing_marks();
 
+// Three or five nodes, one of which is away with a copy while the owner frees the copy's offsets.
+inline constexpr const char* kVerdictsScenario = "verdicts";
+sim::Plan verdicts_plan_of(std::uint64_t seed);
+std::vector<std::string> verdicts_marks();
+
 // A run of "replication" without faults, in which producers overload slow links.
 inline constexpr const char* kCongestionScenario = "congestion";
 sim::Plan congestion_plan_of(std::uint64_t seed);
@@ -215,5 +220,6 @@ RunResult run_order_edges(const sim::Plan& plan, const sim::RunRequest& request,
 RunResult run_leases(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_tenants(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_freeing(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
+RunResult run_verdicts(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 
 }  // namespace narad::simtest

@@ -27,7 +27,7 @@ void follow_receipt(const LogHistory& copy, const LogHistory& owner, Kinship& ki
   kinship.shared_end = std::max(kinship.shared_end, std::min(end, kinship.parted_at));
   // A copy that was made from the owner later has those bytes too, and goes on as the owner does.
   const bool is_later = copy.staged || !copy.epochs.empty() ||
-                        (copy.marker && copy.marker->move_id > owner.marker->move_id);
+                        (copy.marker && copy.marker->move_id >= owner.marker->move_id);
   if (!is_later) kinship.parted_at = std::min(kinship.parted_at, end);
 }
 
