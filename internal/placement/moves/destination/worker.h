@@ -118,6 +118,7 @@ class Worker final : private transfer::CopyControl {
   // Reports a mismatch to the state machine. Returns false if there is none.
   bool report_mismatch();
   Task<Result<Listing>> take_listing(Step step);
+  Task<Result<void>> keep_unproven_copy(const Listing& listing);
   Task<Result<void>> reserve_space();
   Task<void> record_drain();
   void end_pass(const Error& error);
@@ -146,6 +147,7 @@ class Worker final : private transfer::CopyControl {
 
   // ---- disposal of the staging directory (worker_end.cpp)
   Task<Result<void>> dispose_of(std::string source, RaftIndex move_id, bool uninstalled);
+  Task<Result<void>> quarantine_copy(Offset end);
   Task<Result<DisposalCase>> gather_disposal_case(std::string source, RaftIndex move_id,
                                                   bool uninstalled);
   Task<Result<DisposalCase::Owner>> ask_owner(std::string node, MoveRef move, StagingFound found);

@@ -3,6 +3,7 @@
 
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/placement/moves/destination/worker.h"
+#include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/text.h"
 
 namespace narad::moves {
@@ -80,6 +81,24 @@ void Worker::fail_pass(const Error& error) {
   }
 }
 
+// A source that has reopened its log may have been restored. One staged segment that it still has
+// proves the earlier ones too. If it has freed them all, they are only presumed to be finished, so
+// the copy is quarantined, and a new one begins.
+Task<Result<void>> Worker::keep_unproven_copy(const Listing& listing) {
+  if (!staging().opened_anew(listing)) co_return ok();
+  NARAD_CO_TRY(co_await copier_.read_back());
+  const std::vector<transfer::StagedSegment> staged = staging().segments_to_confirm(listing);
+  const KeptRange kept = transfer::kept_range_of(listing);
+  if (staged.empty() || staged.front().base >= kept.first ||
+      kept.gone(staged.back().base) != OwnerAnswer::freed)
+    co_return ok();
+  const Offset end = staging().newest().listing.hwm;
+  NARAD_CO_TRY(co_await copier_.sync());
+  copier_.close();
+  NARAD_CO_TRY(co_await quarantine_copy(end));
+  co_return co_await open_staging();
+}
+
 // Reserves space for the listed bytes that are not staged yet. The disk must also hold the other
 // workers' reservations and a reserve for client writes.
 Task<Result<void>> Worker::reserve_space() {
@@ -135,7 +154,8 @@ Task<void> Worker::pass(Step step) {
     fail(Error(Errc::unavailable, "the source reopened its log during the freeze"));
     co_return;
   }
-  const auto accepted = co_await copier_.accept(std::move(listing.value()));
+  Result<void> accepted = co_await keep_unproven_copy(listing.value());
+  if (accepted) accepted = co_await copier_.accept(std::move(listing.value()));
   if (!accepted) {
     end_pass(accepted.error());
     co_return;

@@ -1,5 +1,6 @@
 // Worker: the end of a move, and the disposal of staging directories that no move needs.
 #include <algorithm>
+
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/placement/moves/destination/worker.h"
 #include "internal/storage/transfer/copy_history.h"
@@ -139,6 +140,19 @@ Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, MoveRef mo
   co_return owner;
 }
 
+Task<Result<void>> Worker::quarantine_copy(Offset end) {
+  auto rename = [&fs = env_.fs, path = staged_path()] { return quarantine_staging(fs, path); };
+  NARAD_CO_TRY(const std::string to,
+               co_await blocking(env_, "set staging aside", std::move(rename)));
+  ++context_.stats.quarantine;
+  // Operator: The source is dead, or cannot show that it has had all of the records. Salvage the
+  // copy.
+  NARAD_LOG_ERROR(env_.log,
+                  "move: the staged copy may hold records that exist nowhere else; quarantined",
+                  {"partition", to_string(key_.partition)}, {"path", to}, {"end", end});
+  co_return ok();
+}
+
 Task<Result<void>> Worker::dispose_of(std::string source, RaftIndex move_id, bool uninstalled) {
   NARAD_CO_TRY(const DisposalCase c, co_await gather_disposal_case(source, move_id, uninstalled));
   const std::string directory = staged_path();
@@ -149,18 +163,8 @@ Task<Result<void>> Worker::dispose_of(std::string source, RaftIndex move_id, boo
       auto remove = [&fs = env_.fs, directory] { return remove_staging(fs, directory); };
       co_return co_await blocking(env_, "remove staging", std::move(remove));
     }
-    case Disposal::quarantine: {
-      auto rename = [&fs = env_.fs, directory] { return quarantine_staging(fs, directory); };
-      NARAD_CO_TRY(const std::string to,
-                   co_await blocking(env_, "set staging aside", std::move(rename)));
-      ++context_.stats.quarantine;
-      // Operator: The move ended without a flip, and the source is dead or lacks some of the
-      // records. Salvage the copy.
-      NARAD_LOG_ERROR(env_.log,
-                      "move: the staged copy may hold records that exist nowhere else; quarantined",
-                      {"partition", to_string(key_.partition)}, {"path", to}, {"end", c.end});
-      co_return ok();
-    }
+    case Disposal::quarantine:
+      co_return co_await quarantine_copy(c.end);
     case Disposal::keep:
       // Operator: This node owns the partition through another copy. Inspect `path` with
       // `narad fsck`, and remove it only when you need none of its records.
