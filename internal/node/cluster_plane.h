@@ -69,7 +69,7 @@ class ClusterPlane final : public raftnode::Transport,
   // REQUIRES: listen() was called.
   const placement::AskSize& ask_size() const { return ask_size_; }
   // See placement::Balancer::shrink_with().
-  void shrink_with(std::function<Task<bool>(std::vector<TopicPartition>)> shrink);
+  void shrink_with(std::function<Task<void>(std::vector<placement::Misfit>)> shrink);
 
   // The peer server, for parts that add routes of their own before listen().
   peer::Server& server() { return server_; }

@@ -419,9 +419,9 @@ void Node::Impl::open_freeing() {
   freer = std::make_unique<freeing::Freer>(env, uses);
   relief = std::make_unique<freeing::Relief>(env, uses, *freer);
   if (plane) relief->add_route(plane->server());
-  const auto shrink = std::bind_front(&freeing::Relief::shrink, relief.get());
-  if (plane) plane->shrink_with(shrink);
-  moves->make_room_with({std::bind_front(&freeing::Relief::make_room_on, relief.get()), shrink});
+  if (plane) plane->shrink_with(std::bind_front(&freeing::Relief::help_misfits, relief.get()));
+  moves->make_room_with({std::bind_front(&freeing::Relief::make_room_on, relief.get()),
+                         std::bind_front(&freeing::Relief::shrink, relief.get())});
   usage->ask_about_freeing(std::bind_front(&freeing::Relief::freeable_in, relief.get()));
   monitor->tracker().ask_about_freeing([this](const TopicPartition& id, const auto& figures) {
     const freeing::SegmentSizes sizes(figures.divided, freer->measures(id));
@@ -586,12 +586,13 @@ moves::host::MoveHandlers Node::Impl::move_handlers() {
 
 void Node::Impl::open_admin() {
   if (!plane) {
-    placement::SingleNode::Parts parts{*metastore,
-                                       broker::local_sizes(*local),
-                                       [this] { return drain->status(); },
-                                       [this] { return moves->capacity(); },
-                                       [this] { return partitions->health().faults(); },
-                                       std::bind_front(&freeing::Relief::shrink, relief.get())};
+    placement::SingleNode::Parts parts{
+        *metastore,
+        broker::local_sizes(*local),
+        [this] { return drain->status(); },
+        [this] { return moves->capacity(); },
+        [this] { return partitions->health().faults(); },
+        std::bind_front(&freeing::Relief::help_misfits, relief.get())};
     const placement::SingleNode::Options how{config.timing.heartbeat, balancer_options(config),
                                              operations_options(config)};
     alone = std::make_unique<placement::SingleNode>(env, node_id(), std::move(parts), how);

@@ -108,6 +108,7 @@ api::Readiness Node::Impl::readiness() const {
   }
   if (std::string trouble = cleanup ? cleanup->damaged().trouble() : ""; !trouble.empty())
     r.waiting_for.push_back(std::move(trouble));
+  if (relief) std::ranges::move(relief->troubles(), std::back_inserter(r.waiting_for));
   if (!unapplied.empty()) r.waiting_for.push_back("restart: needed for " + unapplied);
   if (tiering) std::ranges::move(tiering->troubles(), std::back_inserter(r.waiting_for));
   return r;

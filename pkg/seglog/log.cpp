@@ -463,6 +463,36 @@ Result<void> SegmentedLog::repair() {
   return ok();
 }
 
+namespace {
+
+struct MarkChange {
+  Offset from, oldest, to;
+};
+
+// If the log begins above its mark or its recorded start, the records before it have expired or
+// were lost. A second mark at its first offset then stays behind, to show from where on it was
+// freed.
+Result<void> raise_mark(FileSystem& fs, const std::string& directory, MarkChange change) {
+  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+  Offset start{0};
+  for (const std::string& name : names)
+    start = parse_log_file_name(name, kStartSuffix).value_or(start);
+  if (std::min(change.from, start) >= change.oldest || change.oldest >= change.to)
+    return mark_settled(fs, directory, change.from, change.to);
+  if (change.from != change.oldest) {
+    NARAD_TRY(mark_settled(fs, directory, change.from, change.oldest));
+  }
+  for (const std::string& name : names) {
+    // Proof: the new second mark says more than an earlier one.
+    if (parse_log_file_name(name, kSettledSuffix).value_or(change.to) <
+        std::min(change.from, change.oldest))
+      (void)fs.remove(join_path(directory, name));
+  }
+  return mark_settled(fs, directory, change.to, change.to);
+}
+
+}  // namespace
+
 Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   NARAD_ASSERT(!staged_);
   RetentionOutcome outcome;
@@ -472,7 +502,7 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   outcome.freed = rule.settled_below > Offset(0);
   if (rule.settled_below > settled_below_) {
     // Freeing must work on a full disk. Without the mark, settled records may be reported as lost.
-    (void)mark_settled(fs_, directory_, settled_below_, rule.settled_below);
+    (void)raise_mark(fs_, directory_, {settled_below_, view_->oldest(), rule.settled_below});
     settled_below_ = rule.settled_below;
     remake_view();
   }

@@ -36,6 +36,11 @@ bool has_gaps(const PartReport& part) {
   return part.unreadable.size() > (has_presumed(part) ? 1U : 0U);
 }
 
+bool only_presumed(const CopyReportBody& report) {
+  return total_of(report, &PartReport::stranded) == 0 &&
+         std::ranges::any_of(report.parts, has_presumed);
+}
+
 std::string part_lines(const CopyReportBody& report, const PartReport& part) {
   const auto line = [](std::string_view label, std::string_view text) {
     return cat("  ", left(label, 14), text, "\n");
@@ -152,7 +157,7 @@ std::string loss_page(const CopyReportBody& report) {
                "\n");
   }
   std::string lost;
-  if (const std::uint64_t records = only_here(report); records > 0) {
+  if (const std::uint64_t records = only_here(report); records > 0 && !only_presumed(report)) {
     lost = cat(counted(records, "record"),
                all_compared(report) ? " found nowhere else" : " that may exist nowhere else");
   }
@@ -164,9 +169,7 @@ std::string loss_page(const CopyReportBody& report) {
 
 std::string removal_refusal(const CopyReportBody& report) {
   std::string out = report.dry_run ? "the copy would not be removed: " : "nothing was removed: ";
-  if (total_of(report, &PartReport::stranded) == 0 &&
-      std::ranges::any_of(report.parts, has_presumed))
-    return out + why_partial(report);
+  if (only_presumed(report)) return out + why_partial(report);
   if (only_here(report) == 0) {
     out +=
         "a part of the copy cannot be read. Inspect it on its node with narad fsck --allow-live ";

@@ -57,6 +57,8 @@ std::string verdict_text(const salvage::ComparedRange& range) {
       return "differ";
     case Verdict::only_a:
       if (range.judged == RecordVerdict::finished) return "only in A (B has finished them)";
+      if (range.judged == RecordVerdict::stranded)
+        return "only in A (B never had them, or lost them)";
       return range.b == Presence::expired ? "only in A (B begins later)" : "only in A";
     case Verdict::only_b:
       return range.a == Presence::expired ? "only in B (A begins later)" : "only in B";
@@ -168,8 +170,8 @@ std::string SalvageReport::text() const {
       wal ? " that had been dispatched; --unacked leaves those out"
           : " that consumers had acked; --unacked leaves those out");
   add(tally.selected_expired, "Included ",
-      " from before the other copy's first segment, which have expired or are in the object "
-      "store, and may have been delivered");
+      " from before the other copy's first segment. It may have finished, expired or uploaded "
+      "them, so some may have been delivered");
   add(tally.selected_detached, "Included ",
       " from outside the log or from another history (see narad fsck dump), which may also have "
       "been stored elsewhere");

@@ -13,10 +13,13 @@ void describe_free_request(FreeRequest& m, json::Table& t) {
   t("oldest", m.oldest);
   t("below", m.below);
   t("available_bytes", m.available_bytes);
+  if (t.has("fits_bytes", m.fits_bytes.has_value())) t("fits_bytes", m.fits_bytes);
 }
 
 void describe_free_call(FreeCall& m, json::Table& t) {
   t.objects("requests", m.requests, describe_free_request, kFreeRequestsMax);
+  t.optional("disk", m.disk);
+  t.optional("missing_bytes", m.missing_bytes);
 }
 
 }  // namespace

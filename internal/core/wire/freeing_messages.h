@@ -20,11 +20,16 @@ struct FreeRequest {
   Offset oldest{0};  // of the caller's replica
   Offset below{0};   // the owner is to free what it may below this, at any age
   std::optional<std::uint64_t> available_bytes = {};  // on the replica's volume
+  // If set, the owner frees only enough for the partition to fit in so many bytes, if it can.
+  std::optional<std::uint64_t> fits_bytes = {};
   friend bool operator==(const FreeRequest&, const FreeRequest&) = default;
 };
 
 struct FreeCall {
   std::vector<FreeRequest> requests;
+  // A disk of the called node that lacks so many bytes of room for a copy; or empty and 0.
+  std::string disk = {};
+  std::uint64_t missing_bytes = 0;
   friend bool operator==(const FreeCall&, const FreeCall&) = default;
 };
 

@@ -37,10 +37,11 @@ bool is_behind(const Assignment& row, std::string_view node) {
   return row.is_follower(node) && !row.is_in_sync(*row.replica_on(node));
 }
 
-Task<http::Response> serve_free(Freer* freer, std::string node, http::Request request) {
+Task<http::Response> serve_free(std::function<Task<void>(wire::FreeCall)> serve,
+                                http::Request request) {
   auto call = wire::decode_free_call(request.body);
   if (!call) co_return http::json_response(400, wire::encode_error(call.error()));
-  co_await freer->free_now(std::move(call.value().requests), std::move(node));
+  co_await serve(std::move(call).value());
   co_return http::json_response(200, "{}");
 }
 
@@ -63,10 +64,13 @@ Relief::Relief(Env& env, Uses uses, Freer& freer)
       round_ended_(env) {}
 
 void Relief::add_route(peer::Server& server) {
-  server.route(cat("POST ", kFreePath), peer::Lane::data,
-               [this](peer::Sender from, http::Request r) {
-                 return serve_free(&freer_, std::move(from.node_id), std::move(r));
-               });
+  server.route(
+      cat("POST ", kFreePath), peer::Lane::data, [this](peer::Sender from, http::Request r) {
+        const auto serve_call = [this, node = std::move(from.node_id)](wire::FreeCall call) {
+          return serve(std::move(call), node);
+        };
+        return serve_free(serve_call, std::move(r));
+      });
 }
 
 bool Relief::any_topic_frees() {
@@ -262,19 +266,36 @@ void Relief::choose_requests(const metastore::State& view, const Volume& volume,
 
 // Returns whether the owner has responded.
 Task<bool> Relief::ask(std::string owner, std::vector<wire::FreeRequest> requests) {
-  if (owner == uses_.partitions.data().identity().node_id) {
-    co_await freer_.free_now(std::move(requests));
+  while (!requests.empty()) {
+    wire::FreeCall body;
+    const bool is_local = owner == uses_.partitions.data().identity().node_id;
+    for (; !requests.empty() && (is_local || body.requests.size() < wire::kFreeRequestsMax);
+         requests.pop_back())
+      body.requests.push_back(std::move(requests.back()));
+    if (!co_await call(owner, std::move(body))) co_return false;
+  }
+  co_return true;
+}
+
+Task<bool> Relief::call(std::string node, wire::FreeCall body) {
+  if (node == uses_.partitions.data().identity().node_id) {
+    co_await serve(std::move(body), "");
     co_return true;
   }
-  while (!requests.empty() && uses_.peers != nullptr) {
-    wire::FreeCall body;
-    for (; !requests.empty() && body.requests.size() < wire::kFreeRequestsMax; requests.pop_back())
-      body.requests.push_back(std::move(requests.back()));
-    peer::Call call(http::Method::post, kFreePath, wire::encode(body));
-    if (!co_await uses_.peers->call(owner, peer::Lane::data, std::move(call), kFreeCallDeadline))
-      break;
+  if (uses_.peers == nullptr) co_return false;
+  peer::Call call(http::Method::post, kFreePath, wire::encode(body));
+  const auto response =
+      co_await uses_.peers->call(node, peer::Lane::data, std::move(call), kFreeCallDeadline);
+  co_return response.has_value();
+}
+
+Task<void> Relief::serve(wire::FreeCall call, std::string caller) {
+  if (call.missing_bytes > 0) want_more_room(call.disk, call.missing_bytes);
+  for (wire::FreeRequest& request : call.requests) {
+    if (request.fits_bytes)
+      request.below = co_await end_that_fits(request.partition, *request.fits_bytes);
   }
-  co_return requests.empty();
+  co_await freer_.free_now(std::move(call.requests), std::move(caller));
 }
 
 Relief::Finished Relief::finished_on(std::uint64_t volume) const {

@@ -10,6 +10,7 @@
 
 #include "internal/messages/freeing/freer.h"
 #include "internal/placement/planner/capacity.h"
+#include "internal/placement/planner/misfit.h"
 
 namespace narad::peer {
 class Server;
@@ -36,12 +37,16 @@ class Relief {
   // Frees until the disk has `available` bytes, for a few seconds at most. Returns whether it has.
   Task<bool> make_room_on(std::string disk, std::uint64_t available);
   // Call before the first write of a new replica. Makes room for it and for the others that are
-  // being copied, below `max_disk_percent`.
-  Task<void> make_room_for(TopicPartition id, placement::AskSize ask_size,
-                           std::uint32_t max_disk_percent);
-  // Asks the owners of partitions that fit on no disk to free all that they may. Returns whether
-  // any of the topics allows that.
-  Task<bool> shrink(std::vector<TopicPartition> ids);
+  // being copied, below `max_disk_percent`. Fails with ENOSPC if the replica would fill its disk.
+  Task<Result<void>> make_room_for(TopicPartition id, placement::AskSize ask_size,
+                                   std::uint32_t max_disk_percent);
+  // Describes the replicas for which that has failed.
+  std::vector<std::string> troubles() const;
+  // Asks the partition's owner to free enough for it to fit in `bytes`. Returns whether the topic
+  // allows that.
+  Task<bool> shrink(TopicPartition id, std::uint64_t bytes);
+  // The same for each misfit. Its disk's node is also asked to free what is missing.
+  Task<void> help_misfits(std::vector<placement::Misfit> misfits);
 
  private:
   struct Volume {
@@ -85,6 +90,12 @@ class Relief {
   void choose_requests(const metastore::State& view, const Volume& volume, std::uint64_t bytes,
                        std::map<std::string, std::vector<wire::FreeRequest>>& by_owner);
   Task<bool> ask(std::string owner, std::vector<wire::FreeRequest> requests);
+  Task<bool> call(std::string node, wire::FreeCall body);
+  Task<void> serve(wire::FreeCall call, std::string caller);
+  // Returns the offset below which the partition must be freed to fit, or 0 if that cannot help.
+  Task<Offset> end_that_fits(TopicPartition id, std::uint64_t bytes);
+  // Has the next round free that much more than the disk's room, if it has such finished work.
+  void want_more_room(const std::string& disk, std::uint64_t bytes);
   Finished finished_on(std::uint64_t volume) const;
   Task<void> enforce_limit(metastore::TopicRowPtr topic, std::vector<PartitionId> owned);
 
@@ -100,7 +111,11 @@ class Relief {
   Nanos survey_due_{0};                          // while no volume is short
   std::vector<Volume> volumes_;                  // as last measured
   std::map<std::string, std::uint64_t> wanted_;  // available bytes after the next round, by disk
-  std::map<TopicPartition, std::uint64_t> incoming_;  // the sizes of the replicas being copied
+  struct Incoming {
+    std::uint64_t bytes = 0;
+    std::string refusal = {};  // empty if it fits
+  };
+  std::map<TopicPartition, Incoming> incoming_;  // the replicas that are being copied
 
   // A producer waits for a round that begins after its refusal.
   std::uint64_t rounds_begun_ = 0, rounds_ended_ = 0;

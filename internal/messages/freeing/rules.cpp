@@ -244,6 +244,19 @@ void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vect
   }
 }
 
+Offset end_that_fits(const LogFacts& log, std::uint64_t bytes) {
+  std::uint64_t left = 0;
+  for (const SegmentInfo& segment : log.segments) left += segment.bytes;
+  Offset end{0};
+  for (const SegmentInfo& segment : log.segments) {
+    if (left <= bytes) break;
+    if (records_of(segment) > 0 && settled_in(segment, log) == 0) return Offset(0);
+    left -= segment.bytes;
+    end = segment.end;
+  }
+  return end;
+}
+
 std::uint64_t certain_bytes(const std::vector<Offer>& offers) {
   std::uint64_t bytes = 0;
   for (const Offer& offer : offers) bytes += offer.certain ? offer.bytes : 0;

@@ -103,7 +103,10 @@ struct Offer {
 };
 // Appends the log's offers, oldest first. `terms.wanted` does not count.
 void add_offers(const LogFacts& log, Terms terms, std::size_t replica, std::vector<Offer>& offers);
-// Returns the bytes of the certain ones.
+// Returns the offset below which the log must go for the rest to fit in `bytes`. Returns 0 if it
+// fits already, or if a segment that would have to go has no settled record.
+Offset end_that_fits(const LogFacts& log, std::uint64_t bytes);
+// Returns the bytes of the certain offers.
 std::uint64_t certain_bytes(const std::vector<Offer>& offers);
 // Returns the oldest offers that make up `bytes`, and uncertain ones only if the others do not.
 std::vector<Offer> choose_offers(std::vector<Offer> offers, std::uint64_t bytes);

@@ -32,6 +32,12 @@ LogFacts all_acked_but(std::uint64_t begin, std::uint64_t end) {
 constexpr Terms kAtOnce{.kept_after = kAnyTime, .gain_min = 500};
 constexpr Terms kWithCarries{.kept_after = kAnyTime, .may_carry = true, .gain_min = 500};
 
+TEST(FreeingRules, LogMustFit_OnlyTheSegmentsThatAreTooManyGo) {
+  EXPECT_EQ(end_that_fits(acked_below(300), 4000), Offset(0));
+  EXPECT_EQ(end_that_fits(acked_below(300), 2500), Offset(200));
+  EXPECT_EQ(end_that_fits(acked_below(300), 900), Offset(0));
+}
+
 TEST(FreeingRules, SegmentsInDoubt_AreTheSealedLocalOnesInTheRangeWithoutAMark) {
   LogFacts log = acked_below(400);
   const auto bases = [&](std::uint64_t begin, std::uint64_t end, const std::set<Offset>& marks) {

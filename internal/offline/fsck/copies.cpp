@@ -1,6 +1,7 @@
 // Finds the stranded records of stale and quarantined copies, and says what to do about each copy.
 #include <algorithm>
 
+#include "internal/core/model/operations/presumed_note.h"
 #include "internal/core/model/operations/quarantine_reason.h"
 #include "internal/offline/fsck/survey.h"
 #include "internal/offline/salvage/compare_copies.h"
@@ -128,8 +129,8 @@ class CopyJudge {
       if (verdict != RecordVerdict::stranded) {
         doubt_ = in_store
                      ? "records that the owner keeps only in the object store, which may lack them"
-                     : "records at offsets that the owner has removed, and nothing proves that it "
-                       "had the same ones";
+                     : "records at offsets that the owner has removed. Its files do not prove that "
+                       "it has finished the same ones, but a running owner may";
         continue;
       }
       ++stranded.records;
@@ -214,7 +215,14 @@ class CopyJudge {
       return false;
     }
     if (record.state() == SalvageState::complete) return true;
-    copy_.salvaged += "; some ranges could not be read";
+    const auto is_presumed = [](const datadir::PartProgress& part) {
+      return std::ranges::count(part.report.unreadable, kPresumedNote) ==
+             std::ssize(part.report.unreadable);
+    };
+    copy_.salvaged +=
+        std::ranges::all_of(record.parts, is_presumed)
+            ? "; it skipped records that are finished unless the owner's disk was restored"
+            : "; some ranges could not be read";
     return false;
   }
 

@@ -53,12 +53,23 @@ LogHistory log_history_of(const Copy& copy) {
   return history;
 }
 
+namespace {
+
+KeptRange kept_range_of(FileSystem& fs, const Copy& owner) {
+  const auto names = fs.list(owner.directory);
+  const std::optional<MoveMarker> marker = transfer::read_history(fs, owner.directory, {}).marker;
+  return {owner.first, owner.settled_below,
+          names ? transfer::unexplained_below(names.value(), owner.first, marker) : owner.first};
+}
+
+}  // namespace
+
 OwnerFiles::OwnerFiles(FileSystem& copy_fs, const Copy& copy, FileSystem& owner_fs,
                        const Copy& owner)
     : kinship_(transfer::read_kinship(
           copy_fs, copy.directory, log_history_of(copy),
           transfer::read_history(owner_fs, owner.directory, log_history_of(owner)))),
-      kept_{owner.first, owner.settled_below},
+      kept_(kept_range_of(owner_fs, owner)),
       lost_from_(owner.missing_start && owner.missing_start->contradicted
                      ? Offset(owner.missing_start->offsets.from)
                      : owner.first),
@@ -80,8 +91,8 @@ RecordVerdict OwnerFiles::verdict_below_first(Offset offset) const {
 
 Offset OwnerFiles::end_of_verdict(Offset offset) const {
   Offset end = kept_.first;
-  for (const Offset limit : {kept_.settled_below, lost_from_, kinship_.shared_end,
-                             kinship_.presumed_end, kinship_.parted_at}) {
+  for (const Offset limit : {kept_.settled_below, kept_.unexplained_below, lost_from_,
+                             kinship_.shared_end, kinship_.presumed_end, kinship_.parted_at}) {
     if (limit > offset) end = std::min(end, limit);
   }
   return end;

@@ -120,17 +120,15 @@ bool Selection::select(const Record& record) {
     ++tally_.acked;
     return false;
   }
-  if (against_ && is_accounted_for(against_->verdict_on(record))) {
+  const RecordVerdict verdict = against_ ? against_->verdict_on(record) : RecordVerdict::stranded;
+  if (is_accounted_for(verdict)) {
     ++tally_.held;
     return false;
   }
   ++tally_.selected;
   if (acked) ++tally_.selected_acked;
   if (record.detached) ++tally_.selected_detached;
-  if (against_ && options_.against->log == record.log &&
-      Offset(record.number) < options_.against->first) {
-    ++tally_.selected_expired;
-  }
+  if (verdict != RecordVerdict::stranded) ++tally_.selected_expired;
   if (incarnation_ && *incarnation_ != record.incarnation) tally_.mixed_incarnations = true;
   incarnation_ = record.incarnation;
   return true;

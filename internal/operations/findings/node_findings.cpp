@@ -40,6 +40,10 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
     {"dispatch:",
      {Severity::warning, "dispatch_behind", "Accepted messages do not reach their partitions.",
       "Start or repair the owners of those partitions."}},
+    {"room:",
+     {Severity::warning, "no_room", "Replicas cannot be rebuilt, because their disks lack room.",
+      "Free some space, or enlarge the disks. If `finished_held` is reported too, settle the "
+      "messages that it names."}},
     {"https:",
      {Severity::critical, "certificate_expiring",
       "Nodes serve clients with an expired certificate.", "Replace it, and reload the node."}},

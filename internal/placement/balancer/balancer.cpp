@@ -361,19 +361,13 @@ DrainInputs Balancer::inputs(const std::string& node) const {
 void Balancer::help_misfits() {
   constexpr Nanos kShrinkInterval = std::chrono::seconds(10);
   std::map<std::string, std::string> lacks;
-  std::vector<TopicPartition> ids;
   for (const Misfit& misfit : misfits_) {
     if (!lacks.contains(misfit.from)) lacks[misfit.from] = lack_of_room(misfits_, misfit.from);
-    ids.push_back(misfit.partition);
   }
   leadership_.lacks_of_room = std::move(lacks);
-  if (ids.empty() || !shrink_ || env_.clock.mono() < shrink_due_ || tasks_.stopping()) return;
+  if (misfits_.empty() || !shrink_ || env_.clock.mono() < shrink_due_ || tasks_.stopping()) return;
   shrink_due_ = env_.clock.mono() + kShrinkInterval;
-  tasks_.spawn("balancer: shrink partitions", shrink(std::move(ids)));
-}
-
-Task<void> Balancer::shrink(std::vector<TopicPartition> ids) {
-  (void)co_await shrink_(std::move(ids));
+  tasks_.spawn("balancer: shrink partitions", shrink_(misfits_));
 }
 
 Task<void> Balancer::retire() {

@@ -70,8 +70,8 @@ class Balancer final : public cluster::PartitionPlacer {
   Task<Result<RebalanceOutcome>> rebalance();
   // Sets the function that fetches partition sizes. Until then, plans are made without sizes.
   void ask_sizes(AskSize ask) { ask_size_ = std::move(ask); }
-  // Sets the function that has the finished work of partitions freed, if they fit on no disk.
-  using Shrink = std::function<Task<bool>(std::vector<TopicPartition>)>;
+  // Sets the function that has finished work freed for the partitions that fit on no disk.
+  using Shrink = std::function<Task<void>(std::vector<Misfit>)>;
   void shrink_with(Shrink shrink) { shrink_ = std::move(shrink); }
   SizeSurvey& survey() { return survey_; }
   // These two change nothing, and work on any node.
@@ -110,7 +110,6 @@ class Balancer final : public cluster::PartitionPlacer {
   void report_blocked_moves();
   // Reports the misfits of this pass, and has them shrunk.
   void help_misfits();
-  Task<void> shrink(std::vector<TopicPartition> ids);
   void log_drain_reasons(const DrainVerdict& verdict);
   DrainInputs inputs(const std::string& node) const;
   static Task<void> try_remove_member(Balancer* self, std::string id);

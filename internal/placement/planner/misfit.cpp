@@ -28,7 +28,7 @@ std::optional<Misfit> misfit_of(const metastore::State& state, const PlannerLimi
           room == limits.capacity.end() || (best && best->room >= room->second))
         continue;
       const std::string& path = i < m->disk_paths.size() ? m->disk_paths[i] : disk;
-      best = Misfit{partition, from, bytes, m->id, path, room->second};
+      best = Misfit{partition, from, bytes, m->id, disk, path, room->second};
     }
   });
   return best;

@@ -16,7 +16,7 @@ struct Misfit {
   std::string from;                    // the member whose copy needs the new place
   std::optional<std::uint64_t> bytes;  // if they are known
   // The disk with the most room among those that could take it otherwise.
-  std::string node, path;
+  std::string node, disk, path;
   std::uint64_t room = 0;
 };
 

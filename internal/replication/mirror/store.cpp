@@ -73,21 +73,20 @@ Result<std::shared_ptr<File>> append_records(FileSystem& fs, const Append& appen
   return handle;
 }
 
-Result<std::uint64_t> room_in(FileSystem& fs, const std::string& directory, bool tries_write) {
+Result<std::uint64_t> room_in(FileSystem& fs, const std::string& directory) {
   NARAD_TRY(make_directories(fs, directory));
   NARAD_TRY(const DiskSpace space, fs.space(directory));
   const DiskRoom disk{space.total, space.available};
   if (!disk.admits(kZeroStep + 1)) return disk.refusal(directory);
-  if (tries_write) {
-    const std::string path = join_path(directory, "probe.mirror.tmp");
-    // Proof: the file has no content.
-    (void)fs.remove(path);
-    NARAD_TRY(const auto file, fs.open(path, OpenMode::create_new));
-    NARAD_TRY(write_all(*file, Bytes(1), 0));
-    NARAD_TRY(file->datasync());
-    // Proof: likewise.
-    (void)fs.remove(path);
-  }
+  // A disk with space may still fail, or be too slow.
+  const std::string path = join_path(directory, "probe.mirror.tmp");
+  // Proof: the file has no content.
+  (void)fs.remove(path);
+  NARAD_TRY(const auto file, fs.open(path, OpenMode::create_new));
+  NARAD_TRY(write_all(*file, Bytes(1), 0));
+  NARAD_TRY(file->datasync());
+  // Proof: likewise.
+  (void)fs.remove(path);
   return disk.spare() - kZeroStep;
 }
 
@@ -198,9 +197,7 @@ Result<void> Store::admit(std::uint64_t bytes) const {
 Task<Result<std::uint64_t>> Store::room() {
   NARAD_CO_TRY(admit(1));
   const std::uint64_t below_limit = options_.bytes_max - bytes_ - waiting_bytes_ - kZeroStep;
-  auto job = [&fs = env_.fs, directory = options_.directory, tries_write = failure_.has_value()] {
-    return room_in(fs, directory, tries_write);
-  };
+  auto job = [&fs = env_.fs, directory = options_.directory] { return room_in(fs, directory); };
   const Mutex::Guard turn = co_await probing_.lock();
   NARAD_CO_TRY(const std::uint64_t on_disk, co_await blocking(env_, "mirror room", std::move(job)));
   retry_at_ = Nanos(0);

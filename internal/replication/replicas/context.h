@@ -46,8 +46,9 @@ struct Options {
   // drop them without waiting.
   std::function<bool()> disk_stalled = [] { return false; };
   datadir::DiskReserve* reserve = nullptr;  // may be null; must outlive the service
-  // Called before the first write of a replica's log, to have finished work freed. May be empty.
-  std::function<Task<void>(TopicPartition)> make_room = {};
+  // Called before the first write of a replica's log, to have finished work freed. Fails if the
+  // log does not fit. May be empty.
+  std::function<Task<Result<void>>(TopicPartition)> make_room = {};
   // Receives the duration and the size of each write of a follower. May be empty.
   std::function<void(const TopicPartition&, Nanos, std::uint64_t bytes)> timed = {};
 };

@@ -254,8 +254,9 @@ Task<Result<ReplicaState>> Followers::append(std::string caller, AppendCall call
   NARAD_CO_TRY(const auto lock, co_await admit(caller, call.to));
   auto guard = co_await lock->lock();
   if (call.chunk && call.chunk->from == seglog::Position{call.oldest, 0, call.oldest} &&
-      context_.options.make_room)
-    co_await context_.options.make_room(call.to.id);
+      context_.options.make_room) {
+    NARAD_CO_TRY(co_await context_.options.make_room(call.to.id));
+  }
   const std::size_t bytes = call.chunk ? call.chunk->bytes.size() : 0;
   if (const std::int64_t now = context_.env.clock.wall_millis().value();
       call.chunk && call.chunk_age_ms != 0 && std::cmp_less(call.chunk_age_ms, now)) {

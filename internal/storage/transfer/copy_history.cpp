@@ -7,6 +7,7 @@
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
+#include "pkg/base/text.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/scan.h"
 #include "pkg/seglog/sums.h"
@@ -61,7 +62,31 @@ LogHistory history_of(const Listing& listing, std::string node) {
 
 KeptRange kept_range_of(const Listing& listing) {
   return {listing.segments.empty() ? Offset(0) : listing.segments.front().base,
-          listing.settled_below};
+          listing.settled_below, listing.unexplained_below};
+}
+
+Offset unexplained_below(const std::vector<std::string>& names, Offset first,
+                         const std::optional<MoveMarker>& marker) {
+  // A move does not bring along why the source had removed its earlier records.
+  const Offset installed = marker ? marker->receipt.first : Offset(0);
+  Offset start{0}, mark{0}, earlier_mark{0};
+  for (const std::string& name : names) {
+    start = seglog::parse_log_file_name(name, seglog::kStartSuffix).value_or(start);
+    if (const auto next = seglog::parse_log_file_name(name, seglog::kSettledSuffix))
+      earlier_mark = std::exchange(mark, *next);
+  }
+  if (first > std::max(start, installed)) return first;
+  return std::min(first, std::max(installed, earlier_mark));
+}
+
+std::string why_needed(OffsetRange gone, const Kinship& kinship, const KeptRange& kept) {
+  if (gone.from >= gone.to) return {};
+  // No record between the first and the last has a worse verdict than both.
+  for (const Offset offset : {gone.from, Offset(gone.to.value() - 1)}) {
+    if (!is_redundant(judge(offset, kinship, kept.gone(offset))))
+      return cat("nothing proves that it has finished the same records below offset ", gone.to);
+  }
+  return {};
 }
 
 LogHistory read_history(FileSystem& fs, const std::string& directory, LogHistory log) {

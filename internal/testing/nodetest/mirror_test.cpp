@@ -88,6 +88,12 @@ TEST_F(WalMirrors, NoMirrorHasRoom_OnlyTheFirstAttemptIsStored) {
   EXPECT_EQ(count_stored(), 2U);
 }
 
+TEST_F(WalMirrors, MirrorsSyncTooSlowly_OnlyTheFirstAttemptIsStored) {
+  for (const int i : {2, 3}) machine(i).disk().faults.sync_latency = 6s;
+  EXPECT_EQ(produce(topic, "job").error().code(), Errc::unknown_outcome);
+  EXPECT_EQ(produce(topic, "job").error().code(), Errc::unavailable);
+}
+
 TEST_F(WalMirrors, BothOtherNodesAreDown_OnlyTheFirstAttemptIsStored) {
   for (const int i : {2, 3}) machine(i).kill(sim::Machine::Kill::process_exit);
   EXPECT_EQ(produce(topic, "job").error().code(), Errc::unknown_outcome);

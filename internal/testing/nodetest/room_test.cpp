@@ -1,6 +1,7 @@
 // Finished work blocks no copy of a partition, a real lack of room is named, and so is a slow disk.
 #include <gmock/gmock.h>
 
+#include "internal/core/model/messages/attributes.h"
 #include "internal/testing/nodetest/four_nodes_for_test.h"
 
 namespace narad::node {
@@ -95,6 +96,49 @@ TEST_F(Room, NoDiskHasRoom_TheDryRunAndTheDrainNameTheDiskAndTheBytes) {
   ASSERT_TRUE(machine(4).disk().remove("/other"));
   EXPECT_TRUE(await_replicas("n1n2n4", 2min)) << replicas();
   EXPECT_THAT(on(2, admin(2).lacks_of_room()), ::testing::IsEmpty());
+}
+
+TEST_F(Room, NoFreeingCanMakeThePartitionFit_ItsFinishedWorkStays) {
+  create({"n1", "n2", "n3"});
+  add_jobs(topic, true);
+  add_jobs(topic, false);
+  narrow_disk(4);
+  const std::size_t segments = segments_in(machine(1), "/t/").size();
+  ASSERT_TRUE(on(1, admin(1).decommission("n3", false)));
+  sim.run_for(1min);
+  EXPECT_EQ(segments_in(machine(1), "/t/").size(), segments);
+}
+
+TEST_F(Room, ReminderHoldsTheFinishedWorkOfTheDestination_ADrainHasItCarried) {
+  create({"n1", "n2", "n3"});
+  add_jobs(topic, false);
+  const Topic other = create_on(4);
+  Message reminder = *message_for(other, PartitionId(0), "reminder");
+  const UnixMillis due = machine(1).clock().wall_millis().plus(86'400'000);
+  reminder.attributes = encode_attributes({.headers = {}, .delay = {{due, 24h}}});
+  ASSERT_TRUE(on(1, broker(1).produce(std::make_shared<const Message>(std::move(reminder)))));
+  add_jobs(other, true);
+  narrow_disk(4);
+  ASSERT_TRUE(on(1, admin(1).decommission("n3", false)));
+  EXPECT_TRUE(await_replicas("n1n2n4", 2min)) << replicas();
+}
+
+TEST_F(Room, LostReplicaWouldFillItsDisk_ItWaitsAndTheNodeSaysWhy) {
+  create({"n1", "n2", "n3"});
+  add_jobs(topic, false);
+  kill(3);
+  ASSERT_TRUE(remove_tree(machine(3).disk(), "/data/topics/t"));
+  ASSERT_TRUE(replace_file(machine(3).disk(), "/other", Bytes(20U << 20U)));
+  machine(3).disk().faults.capacity_bytes = machine(3).disk().used_bytes() + kJobs * kJobBytes;
+  start(3);
+  sim.run_for(30s);
+  EXPECT_THAT(broker(3).readiness().waiting_for,
+              ::testing::Contains(HasSubstr("room: the replica of t/0 takes 3.8 MiB")));
+  EXPECT_TRUE(on(3, broker(3).produce(message_for(topic, PartitionId(0), "accepted"))));
+  ASSERT_TRUE(machine(3).disk().remove("/other"));
+  sim.run_for(30s);
+  EXPECT_EQ(row().in_sync.size(), 3U);
+  EXPECT_FALSE(has_trouble(*this, 3, "room:"));
 }
 
 class RoomWithOneSegment : public Room {

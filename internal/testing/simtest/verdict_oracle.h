@@ -18,8 +18,10 @@ class VerdictOracle {
   void accepted(std::size_t number) { accepted_.insert(number); }
   // Call before the ack, which may take effect whatever its response.
   void settling(std::size_t number) { settled_.insert(number); }
-  // A restore has destroyed the last copy of the message.
+  // A fault has destroyed the last copy of the message.
   void destroyed(std::size_t number) { accepted_.erase(number); }
+  // The owner has lost the records in [from, to).
+  void lost(Offset from, Offset to) { freed_.erase(freed_.lower_bound(from), freed_.lower_bound(to)); }
   // From now on, the log may have had two records at one offset.
   void offsets_reused() { reuses_offsets_ = true; }
   // The partition's owner is about to free these records.

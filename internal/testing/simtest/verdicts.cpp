@@ -6,10 +6,11 @@
 #include <utility>
 
 #include "internal/operations/interface/replicas.h"
-#include "internal/storage/datadir/quarantine.h"
+#include "internal/storage/transfer/staging.h"
 #include "internal/testing/simtest/disks.h"
 #include "internal/testing/simtest/light_world.h"
 #include "internal/testing/simtest/verdict_check.h"
+#include "pkg/seglog/names.h"
 
 namespace narad::simtest {
 
@@ -28,12 +29,25 @@ struct Episode {
       : isolates((bits & 1) != 0),
         restores((bits & 2) != 0),
         restarts((bits & 4) != 0),
-        keeps_copies((bits & 24) == 24) {}
+        keeps_copies((bits & 24) == 24),
+        loses((bits & 96) == 96) {}
   bool isolates;      // the node that is away keeps running
   bool restores;      // meanwhile, the other copies go back to an earlier state
   bool restarts;      // or else the owner only restarts
   bool keeps_copies;  // the operator leaves the quarantine as it is until a later episode
+  bool loses;         // an owner with one copy loses its oldest segment, if it is not restored
 };
+
+// A move that goes on after a restart keeps only the staged bytes that it has recorded as synced.
+void drop_unrecorded(sim::SimFs& image, const CopyImage& copy) {
+  const auto file = copy.files.find(transfer::kStagingRecordName);
+  if (file == copy.files.end() || !copy.path.ends_with("/.moves/jobs-0")) return;
+  if (const auto record = transfer::decode_staging_record(as_chars(file->second))) {
+    NARAD_ASSERT(transfer::Staging::open(
+        image, copy.path,
+        {record->partition, record->incarnation, record->move_id, record->source}));
+  }
+}
 
 class VerdictWorld final : public LightWorld {
  public:
@@ -61,11 +75,14 @@ class VerdictWorld final : public LightWorld {
   void run_episode(const sim::Fault& fault);
   void move_to(const std::string& to, std::uint64_t rate);
   bool stage_a_copy(sim::Machine& target);
+  void abort_move();
   void promote_staged();
   void promote_replica(sim::Machine& follower);
   void replace_replica(const sim::Machine& leaver);
   void take_away(sim::Machine& machine, bool isolates);
   void restore(const std::vector<std::unique_ptr<sim::SimFs>>& images);
+  void lose_oldest_segment();
+  void note_destroyed(const std::set<std::size_t>& before);
   void free_past_the_copies();
   void bring_all_back();
 
@@ -224,6 +241,12 @@ bool VerdictWorld::stage_a_copy(sim::Machine& target) {
   return row().moving();
 }
 
+void VerdictWorld::abort_move() {
+  command<metastore::AbortAnswer>("an abort", [&](node::Node& node) {
+    return node.admin().abort_move({id_, {}}, cat(metastore::kAbortedBy, "an operator"));
+  });
+}
+
 void VerdictWorld::promote_staged() {
   oracle_.offsets_reused();
   const std::string source = row().owner_node;
@@ -297,6 +320,24 @@ void VerdictWorld::restore(const std::vector<std::unique_ptr<sim::SimFs>>& image
       NARAD_ASSERT(replace_file(machine->disk(), path, image.seen_bytes(path).value()));
     }
   }
+  note_destroyed(before);
+}
+
+void VerdictWorld::lose_oldest_segment() {
+  sim::Machine& machine = owner();
+  machine.kill(sim::Machine::Kill::power_cut);
+  machine.boot_after(1s);
+  const std::set<std::size_t> before = messages_on_disks();
+  const salvage::Copy log = salvage::describe_copy(machine.disk(), kOwnedDirectory).value();
+  if (log.segments.size() < 2) return;
+  NARAD_ASSERT(machine.disk().remove(join_path(kOwnedDirectory, seglog::segment_name(log.first))));
+  NARAD_ASSERT(machine.disk().sync_dir(kOwnedDirectory));
+  oracle_.lost(log.first, log.segments[1].base);
+  reach_.hit("episode: the owner loses a segment");
+  note_destroyed(before);
+}
+
+void VerdictWorld::note_destroyed(const std::set<std::size_t>& before) {
   const std::set<std::size_t> after = messages_on_disks();
   for (const std::size_t number : before) {
     if (!after.contains(number)) oracle_.destroyed(number);
@@ -365,26 +406,26 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
     if (promotes) promote_staged();
   }
   if (away_.empty()) return;
+  const bool loses = episode.loses && !row().replicated() && !away_.contains(owner().id());
   if (restores) {
     restore(earlier);
+  } else if (loses) {
+    lose_oldest_segment();
   } else if (episode.restarts && !away_.contains(owner().id())) {
     inject("kill9", owner(), 1s);
   }
-  if (aborts) {
-    command<metastore::AbortAnswer>("an abort", [&](node::Node& node) {
-      return node.admin().abort_move({id_, {}}, cat(metastore::kAbortedBy, "an operator"));
-    });
-  }
+  if (aborts) abort_move();
   if (row().replicated() && fault.kind != "return") replace_replica(*leaver);
   free_past_the_copies();
   reach_.hit(cat("episode: ", fault.kind, restores ? " with a restore" : ""));
   check_images();
   bring_all_back();
+  if (restores && !row().target_node.empty()) abort_move();  // it may be blocked for good
   drain();
   check_images();
 
   // Only the source of a staged copy cannot tell a restart from a restore.
-  const bool provable = !restores && !(episode.restarts && (aborts || fault.kind == "resume"));
+  const bool provable = !restores && !loses && !(episode.restarts && (aborts || fault.kind == "resume"));
   const std::vector<CopyImage> copies = quarantined();
   if (provable && !promotes && copies.size() > copies_before)
     oracle_.fail(cat("the episode ", fault.kind, " has led to a needless quarantine"));
@@ -408,6 +449,7 @@ std::set<std::size_t> VerdictWorld::messages_on_disks() const {
   for (const auto& machine : machines_) {
     const auto image = image_of(machine->disk());
     for (const CopyImage& copy : copies_on(*image, machine->host())) {
+      drop_unrecorded(*image, copy);
       for (const salvage::Record& record : records_in(*image, copy.path))
         numbers.insert(message_number(record.payload));
     }
@@ -543,7 +585,7 @@ sim::Plan verdicts_plan_of(std::uint64_t seed) {
                                              : std::vector{"handoff", "abort", "resume", "promote"};
   for (std::int64_t i = 0; i < 3; ++i) {
     plan.faults.push_back(
-        {i, kinds[random.below(kinds.size())], 0, static_cast<std::int64_t>(random.below(32))});
+        {i, kinds[random.below(kinds.size())], 0, static_cast<std::int64_t>(random.below(128))});
   }
   return plan;
 }
@@ -558,6 +600,7 @@ std::vector<std::string> verdicts_marks() {
           "episode: replace with a restore",
           "episode: return with a restore",
           "episode: promote_replica",
+          "episode: the owner loses a segment",
           "verdict: held",
           "verdict: finished, freed",
           "verdict: stranded, freed, not the owner's",

@@ -109,6 +109,8 @@ void describe_listing(Listing& m, json::Table& t) {
   if (t.has("unreadable", !m.unreadable.empty()))
     t.list("unreadable", m.unreadable, Listing::kUnreadableMarksMax);
   t.optional_objects("epochs", m.epochs, describe_epoch);
+  if (t.has("unexplained_below", m.unexplained_below != Offset(0)))
+    t("unexplained_below", m.unexplained_below);
 }
 
 }  // namespace narad

@@ -90,6 +90,7 @@ struct Listing {
   // Of a replicated log, unless damage may hide one. Only in a listing outside of moves, which is
   // never stored.
   std::vector<EpochStart> epochs = {};
+  Offset unexplained_below{0};  // see KeptRange; only outside of moves too
   friend bool operator==(const Listing&, const Listing&) = default;
 };
 // The JSON fields of a listing. REQUIRES: a reader has a move_format().

@@ -60,15 +60,17 @@ enum class OwnerAnswer : std::uint8_t {
   lacks,    // another record, one that it cannot read, or none yet
   freed,    // it has removed a settled record
   expired,  // it has removed a record for its age
-  unknown,  // only the object store, or an owner that was not asked, could tell
+  unknown,  // only the object store could tell, or it does not know why the record is gone
 };
 
 // The part of its log that an owner still has.
 struct KeptRange {
   Offset first{0};
-  Offset settled_below{0};  // the mark of what it has freed
+  Offset settled_below{0};      // the mark of what it has freed
+  Offset unexplained_below{0};  // it may have lost records below this
   // Returns the answer for an offset below `first`.
   OwnerAnswer gone(Offset offset) const {
+    if (offset < unexplained_below) return OwnerAnswer::unknown;
     return offset < settled_below ? OwnerAnswer::freed : OwnerAnswer::expired;
   }
 };

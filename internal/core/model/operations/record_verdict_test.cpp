@@ -102,5 +102,12 @@ TEST(RecordVerdicts, EachHistoryAndAnswer_GiveTheVerdictOfTheTable) {
   }
 }
 
+TEST(KeptRange, OffsetThatIsGone_IsFreedOnlyBetweenTheMarks) {
+  const KeptRange kept{Offset(30), Offset(20), Offset(10)};
+  EXPECT_EQ(kept.gone(Offset(9)), OwnerAnswer::unknown);
+  EXPECT_EQ(kept.gone(Offset(10)), OwnerAnswer::freed);
+  EXPECT_EQ(kept.gone(Offset(20)), OwnerAnswer::expired);
+}
+
 }  // namespace
 }  // namespace narad

@@ -84,8 +84,8 @@ inline constexpr Nanos kPromoteDeadline = std::chrono::seconds(15);
 struct RoomMaker {
   // Frees until the disk has that many bytes available, and returns whether it has.
   std::function<Task<bool>(std::string disk, std::uint64_t available)> on_disk;
-  // Asks the partitions' owners to free what they may. Returns false if their topics free nothing.
-  std::function<Task<bool>(std::vector<TopicPartition>)> shrink;
+  // Asks the owner to make the partition fit in `bytes`. Returns false if its topic frees nothing.
+  std::function<Task<bool>(TopicPartition, std::uint64_t bytes)> shrink;
 };
 
 class Runner {

@@ -81,16 +81,22 @@ void Worker::fail_pass(const Error& error) {
   }
 }
 
-// A source that has reopened its log may have been restored. One staged segment that it still has
-// proves the earlier ones too. If it has freed them all, they are only presumed to be finished, so
-// the copy is quarantined, and a new one begins.
+// A source that has reopened its log may have been restored, or have lost segments. If the staged
+// records that it has removed may be needed, the copy is quarantined, and a new one begins.
 Task<Result<void>> Worker::keep_unproven_copy(const Listing& listing) {
   if (!staging().opened_anew(listing)) co_return ok();
   NARAD_CO_TRY(co_await copier_.read_back());
   const std::vector<transfer::StagedSegment> staged = staging().segments_to_confirm(listing);
-  const KeptRange kept = transfer::kept_range_of(listing);
-  if (staged.empty() || staged.front().base >= kept.first ||
-      kept.gone(staged.back().base) != OwnerAnswer::freed)
+  if (staged.empty() || staged.back().base >= transfer::kept_range_of(listing).first)
+    co_return ok();
+  MoveRef outside{key_.partition, key_.incarnation, RaftIndex(0)};
+  NARAD_CO_TRY(const Listing full,
+               co_await context_.source.listing(key_.source, std::move(outside)));
+  const OwnerAnswer answer = transfer::kept_range_of(full).gone(staged.back().base);
+  // A staged segment that the source still has is compared next, and proves the earlier ones too.
+  // Records that took the place of staged ones are younger, so both have expired.
+  const bool can_compare = staged.front().base >= transfer::kept_range_of(listing).first;
+  if (answer == OwnerAnswer::expired || (answer == OwnerAnswer::freed && can_compare))
     co_return ok();
   const Offset end = staging().newest().listing.hwm;
   NARAD_CO_TRY(co_await copier_.sync());
@@ -118,8 +124,8 @@ Task<Result<void>> Worker::reserve_space() {
   if (space.available >= needed) co_return ok();
   if (context_.room.on_disk && co_await context_.room.on_disk(key_.disk, needed)) co_return ok();
   if (context_.room.shrink && !std::exchange(has_shrunk_source_, true)) {
-    std::vector<TopicPartition> ids{key_.partition};
-    if (co_await context_.room.shrink(std::move(ids)))
+    const std::uint64_t listed = copier_.figures().listed, missing = needed - space.available;
+    if (co_await context_.room.shrink(key_.partition, listed - std::min(listed, missing)))
       co_return Error(Errc::unavailable,
                       "it does not fit, so its source frees finished work first");
   }

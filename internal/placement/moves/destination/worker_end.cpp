@@ -117,20 +117,15 @@ Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, MoveRef mo
   if (!owner.divergence.empty()) co_return owner;
   const KeptRange kept = transfer::kept_range_of(listing);
   const Offset gone_end = std::min(kept.first, found.end);
-  if (!staged.empty() &&
-      std::ranges::min(staged, {}, &transfer::StagedSegment::base).base < gone_end) {
+  if (!staged.empty() && staged.front().base < gone_end) {
     auto compare = [&fs = env_.fs, directory = staged_path(),
                     own = LogHistory{found.log, found.end},
                     theirs = transfer::history_of(listing, node)] {
       return transfer::read_kinship(fs, directory, own, theirs);
     };
     const Kinship kinship = co_await blocking(env_, "history of staging", std::move(compare));
-    // No earlier record has a worse verdict than the last one that the owner has removed.
-    const Offset last(gone_end.value() - 1);
-    if (!is_redundant(judge(last, kinship, kept.gone(last)))) {
-      owner.divergence = cat("nothing proves that it had the same records below offset ", gone_end);
-      co_return owner;
-    }
+    owner.divergence = transfer::why_needed({staged.front().base, gone_end}, kinship, kept);
+    if (!owner.divergence.empty()) co_return owner;
   }
   transfer::CopyInQuestion copy{std::move(node), std::move(move),   staged_path(),
                                 found.log,       std::move(staged), true};

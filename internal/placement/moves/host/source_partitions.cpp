@@ -51,6 +51,7 @@ struct OnDisk {
   fanout::LinkFiles beside;
   Result<FileStat> active;
   std::vector<Offset> unreadable;
+  Offset unexplained_below;
 };
 
 }  // namespace
@@ -78,16 +79,23 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   listing.links = fanout::links_of(*now, move.partition.topic);
   const seglog::LogViewPtr earlier = pin->log->view();
   auto beside = [&fs = env_.fs, directory = pin->directory, incarnation = move.incarnation,
+                 first = earlier->oldest(), outside_of_moves = move.move_id == RaftIndex(0),
                  path = transfer::active_path(pin->directory, *earlier)]() -> Result<OnDisk> {
     NARAD_TRY(auto files, fanout::read_link_files(fs, directory, incarnation));
     NARAD_TRY(auto unreadable, seglog::unreadable_marks(fs, directory));
-    return OnDisk{std::move(files), fs.stat(path), std::move(unreadable)};
+    Offset unexplained{0};
+    if (outside_of_moves) {
+      NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+      unexplained = transfer::unexplained_below(names, first, files.marker);
+    }
+    return OnDisk{std::move(files), fs.stat(path), std::move(unreadable), unexplained};
   };
   auto read = co_await blocking(env_, "move: what lies beside the log", std::move(beside));
   if (!read) co_return transfer::as_unavailable(read.error());
   fanout::LinkFiles found = std::move(read.value().beside);
   listing.cursors = std::move(found.cursors);
   listing.marker = std::move(found.marker);
+  listing.unexplained_below = read.value().unexplained_below;
   for (const Offset offset : read.value().unreadable) {
     if (listing.unreadable.size() < Listing::kUnreadableMarksMax)
       listing.unreadable.push_back(offset.value());

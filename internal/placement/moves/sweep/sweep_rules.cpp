@@ -95,6 +95,7 @@ bool is_finished(const LocalCopy& copy, std::size_t i, const Listing& owner,
                  const SweepTerms& terms) {
   const Offset end = end_of(copy, i);
   return end > Offset(0) && end <= owner.settled_below &&
+         copy.segments[i].base >= owner.unexplained_below &&
          judge(Offset(end.value() - 1), terms.kinship, OwnerAnswer::freed) ==
              RecordVerdict::finished;
 }
