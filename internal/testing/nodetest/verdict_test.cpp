@@ -87,7 +87,8 @@ TEST_F(StagedVerdicts, SourceHasLostASegment_TheMoveKeepsTheCopy) {
 TEST_F(StagedVerdicts, SourceHasLostASegmentAndFreedTheRest_ASalvageReturnsItsJobs) {
   const std::string second = segments_in(c.machine(2), "/orders/").at(1);
   const Offset lost =
-      seglog::parse_log_file_name(second.substr(second.rfind('/') + 1), seglog::kSegmentSuffix).value();
+      seglog::parse_log_file_name(second.substr(second.rfind('/') + 1), seglog::kSegmentSuffix)
+          .value();
   lose_oldest_segment();
   finish_jobs();
   abort_move();

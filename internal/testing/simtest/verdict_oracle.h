@@ -21,7 +21,9 @@ class VerdictOracle {
   // A fault has destroyed the last copy of the message.
   void destroyed(std::size_t number) { accepted_.erase(number); }
   // The owner has lost the records in [from, to).
-  void lost(Offset from, Offset to) { freed_.erase(freed_.lower_bound(from), freed_.lower_bound(to)); }
+  void lost(Offset from, Offset to) {
+    freed_.erase(freed_.lower_bound(from), freed_.lower_bound(to));
+  }
   // From now on, the log may have had two records at one offset.
   void offsets_reused() { reuses_offsets_ = true; }
   // The partition's owner is about to free these records.

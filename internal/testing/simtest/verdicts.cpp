@@ -425,7 +425,8 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
   check_images();
 
   // Only the source of a staged copy cannot tell a restart from a restore.
-  const bool provable = !restores && !loses && !(episode.restarts && (aborts || fault.kind == "resume"));
+  const bool provable =
+      !restores && !loses && !(episode.restarts && (aborts || fault.kind == "resume"));
   const std::vector<CopyImage> copies = quarantined();
   if (provable && !promotes && copies.size() > copies_before)
     oracle_.fail(cat("the episode ", fault.kind, " has led to a needless quarantine"));
