@@ -115,6 +115,7 @@ TEST_F(Room, ReminderHoldsTheFinishedWorkOfTheDestination_ADrainHasItCarried) {
   const Topic other = create_on(4);
   Message reminder = *message_for(other, PartitionId(0), "reminder");
   const UnixMillis due = machine(1).clock().wall_millis().plus(86'400'000);
+  reminder.id = MessageIdSource(1, 1).next(due);
   reminder.attributes = encode_attributes({.headers = {}, .delay = {{due, 24h}}});
   ASSERT_TRUE(on(1, broker(1).produce(std::make_shared<const Message>(std::move(reminder)))));
   add_jobs(other, true);
@@ -127,6 +128,8 @@ TEST_F(Room, LostReplicaWouldFillItsDisk_ItWaitsAndTheNodeSaysWhy) {
   create({"n1", "n2", "n3"});
   add_jobs(topic, false);
   kill(3);
+  ASSERT_TRUE(on(1, broker(1).produce(message_for(topic, PartitionId(0), "without n3"))));
+  sim.run_for(5s);
   ASSERT_TRUE(remove_tree(machine(3).disk(), "/data/topics/t"));
   ASSERT_TRUE(replace_file(machine(3).disk(), "/other", Bytes(20U << 20U)));
   machine(3).disk().faults.capacity_bytes = machine(3).disk().used_bytes() + kJobs * kJobBytes;

@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 
 class StagedVerdicts : public QueueTest {
  protected:
-  // Node 3 copies some of the jobs of node 2, and then goes down.
+  // Node 3 copies some of the jobs of node 2, and is then cut off.
   void SetUp() override {
     options.log.segment_bytes = 8 << 10;
     padding = 500;
@@ -21,7 +21,7 @@ class StagedVerdicts : public QueueTest {
     add_jobs();
     ASSERT_TRUE(c.on(1, c.admin(1).start_move({id, "n3", {}, 8 << 10})));
     wait_until([&] { return segments_in(c.machine(3), "/.moves/").size() >= 3; });
-    c.machine(3).kill(sim::Machine::Kill::process_exit);
+    c.net.partition({c.machine(3).id()});
   }
   void add_jobs() {
     for (int i = 0; i < 20; ++i) produce(5);
@@ -35,7 +35,7 @@ class StagedVerdicts : public QueueTest {
   void abort_move() { ASSERT_TRUE(c.on(1, c.admin(1).abort_move({id, {}}, "a test"))); }
   // Returns the copies that node 3 has quarantined after its return.
   std::vector<QuarantinedCopy> return_of_destination() {
-    c.machine(3).boot();
+    c.net.heal();
     c.sim.run_for(1min);
     return c.on(1, c.admin(1).quarantine({"n3"}, 5s)).at("n3").value().copies;
   }
