@@ -428,7 +428,9 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
   const bool provable =
       !restores && !loses && !(episode.restarts && (aborts || fault.kind == "resume"));
   const std::vector<CopyImage> copies = quarantined();
-  if (provable && !promotes && copies.size() > copies_before)
+  // After a promotion, even a replica's uncommitted tail may hold records that were committed.
+  const bool was_promoted = promotes || row().promoted_epoch != RaftIndex(0);
+  if (provable && !was_promoted && copies.size() > copies_before)
     oracle_.fail(cat("the episode ", fault.kind, " has led to a needless quarantine"));
   for (std::size_t i = 0; i < copies.size() && !episode.keeps_copies; ++i)
     salvage_copy(copies[i], provable && copies_before == 0 && i == 0);
