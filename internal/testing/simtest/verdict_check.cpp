@@ -141,13 +141,15 @@ void VerdictCheck::check_online(const CopyImage& copy, const wire::CopyReport& r
                                 bool provable) {
   const Verdicts verdicts = judge_copy(copy);
   if (verdicts.empty()) return;
-  std::uint64_t accounted_for = 0, owners = 0, unacked = 0;
+  std::uint64_t accounted_for = 0, owners = 0, coincidences = 0, unacked = 0;
   for (const auto& [record, verdict] : verdicts) {
     const Offset offset(record.number);
     const bool is_owners =
         !record.detached && oracle_.is_owners(offset, message_number(record.payload));
     accounted_for += !record.detached && is_accounted_for(verdict) ? 1 : 0;
     owners += is_owners ? 1 : 0;
+    // A message that is committed again may get its old offset, in another record.
+    coincidences += is_owners && verdict == RecordVerdict::stranded ? 1 : 0;
     unacked += !is_owners && !(copy_.acks && copy_.acks->contains(offset)) ? 1 : 0;
   }
   const PartReport& part = report.parts.at(0);
@@ -155,7 +157,7 @@ void VerdictCheck::check_online(const CopyImage& copy, const wire::CopyReport& r
                                 " at the owner and ", part.stranded, " stranded, but ");
   // Only a running owner shows its opening, which can prove more than its files.
   if (part.at_owner < accounted_for) oracle_.fail(cat(found, "fsck finds ", accounted_for));
-  if (part.at_owner > owners || (provable && part.at_owner < owners))
+  if (part.at_owner > owners || (provable && part.at_owner + coincidences < owners))
     oracle_.fail(cat(found, "the owner has had ", owners));
   if (!part.unreadable.empty()) return reach_.hit("verdict: partial salvage");
   if (part.stranded < unacked) oracle_.fail(cat(found, unacked, " are stranded"));

@@ -87,7 +87,7 @@ class VerdictWorld final : public LightWorld {
   void bring_all_back();
 
   std::vector<CopyImage> all_copies() const;
-  std::set<std::size_t> messages_on_disks() const;
+  std::set<std::size_t> messages_on_disks(bool known_committed = false);
   std::vector<CopyImage> quarantined() const;
   bool has_leftovers();
   void drain();
@@ -338,7 +338,7 @@ void VerdictWorld::lose_oldest_segment() {
 }
 
 void VerdictWorld::note_destroyed(const std::set<std::size_t>& before) {
-  const std::set<std::size_t> after = messages_on_disks();
+  const std::set<std::size_t> after = messages_on_disks(true);
   for (const std::size_t number : before) {
     if (!after.contains(number)) oracle_.destroyed(number);
   }
@@ -406,6 +406,8 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
     if (promotes) promote_staged();
   }
   if (away_.empty()) return;
+  // A copy that is finished under a freeze no longer names the opening of its source's log.
+  const bool was_frozen = row().freeze_armed;
   const bool loses = episode.loses && !row().replicated() && !away_.contains(owner().id());
   if (restores) {
     restore(earlier);
@@ -415,8 +417,16 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
     inject("kill9", owner(), 1s);
   }
   if (aborts) abort_move();
-  if (row().replicated() && fault.kind != "return") replace_replica(*leaver);
-  free_past_the_copies();
+  // If a restarted follower has taken over, it must wait for the replica that is away.
+  const auto is_awaited = [&] {
+    return std::ranges::count(row().in_sync, leaver->host(), &PartitionReplica::node) > 0;
+  };
+  const Nanos given_up = sim_.now() + 20s;
+  if (restores) wait_for("time", [&] { return !is_awaited() || sim_.now() > given_up; });
+  if (!restores || !is_awaited()) {
+    if (row().replicated() && fault.kind != "return") replace_replica(*leaver);
+    free_past_the_copies();
+  }
   reach_.hit(cat("episode: ", fault.kind, restores ? " with a restore" : ""));
   check_images();
   bring_all_back();
@@ -425,8 +435,8 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
   check_images();
 
   // Only the source of a staged copy cannot tell a restart from a restore.
-  const bool provable =
-      !restores && !loses && !(episode.restarts && (aborts || fault.kind == "resume"));
+  const bool provable = !restores && !loses && !was_frozen &&
+                        !(episode.restarts && (aborts || fault.kind == "resume"));
   const std::vector<CopyImage> copies = quarantined();
   // After a promotion, even a replica's uncommitted tail may hold records that were committed.
   const bool was_promoted = promotes || row().promoted_epoch != RaftIndex(0);
@@ -447,14 +457,21 @@ std::vector<CopyImage> VerdictWorld::all_copies() const {
   return copies;
 }
 
-std::set<std::size_t> VerdictWorld::messages_on_disks() const {
+// Once all other replicas have gone back, nothing tells the records above a replica's stored high
+// watermark from an uncommitted tail. `known_committed` leaves those out.
+std::set<std::size_t> VerdictWorld::messages_on_disks(bool known_committed) {
   std::set<std::size_t> numbers;
   for (const auto& machine : machines_) {
     const auto image = image_of(machine->disk());
     for (const CopyImage& copy : copies_on(*image, machine->host())) {
       drop_unrecorded(*image, copy);
-      for (const salvage::Record& record : records_in(*image, copy.path))
-        numbers.insert(message_number(record.payload));
+      Offset end(UINT64_MAX);
+      if (const auto log = salvage::describe_copy(*image, copy.path);
+          log && known_committed && row().replicated())
+        end = log.value().stored_hwm.value_or(Offset(0));
+      for (const salvage::Record& record : records_in(*image, copy.path)) {
+        if (Offset(record.number) < end) numbers.insert(message_number(record.payload));
+      }
     }
   }
   return numbers;
