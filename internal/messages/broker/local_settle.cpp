@@ -10,6 +10,7 @@
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/async/timeout.h"
 
 namespace narad::broker {
 
@@ -19,6 +20,47 @@ namespace {
 
 // How long a revocation, or a consumer that gives an ordinary lease back, waits for the journal.
 constexpr Nanos kJournalWait = std::chrono::seconds(1);
+
+// A snooze ends this long before retention would delete its record.
+constexpr std::chrono::milliseconds kSnoozeMargin = std::chrono::minutes(1);
+constexpr Nanos kSnoozeReadWait = std::chrono::seconds(1);
+
+using ShorterDelays = std::map<Offset, std::chrono::milliseconds>;
+
+// Returns the records whose snooze must be shorter than `delay`. One that cannot be read, or is
+// within the margin already, keeps its delay.
+Task<ShorterDelays> fit_to_retention(Env& env, const Topic& topic, const storage::Pin& pin,
+                                     std::vector<delivery::Lease> leases,
+                                     std::chrono::milliseconds delay) {
+  std::ranges::sort(leases, {}, &delivery::Lease::offset);
+  const Deadline until = Deadline::after(env, kSnoozeReadWait);
+  ShorterDelays shorter;
+  for (const delivery::Lease& lease : leases) {
+    const auto read =
+        co_await with_timeout(env, until.left(env), pin->log->read(lease.offset, 1, 0));
+    if (!read) break;
+    if (!*read || read->value().records.empty()) continue;
+    const std::chrono::milliseconds age(env.clock.wall_millis().value() -
+                                        read->value().records.front().commit_time.value());
+    const auto left =
+        std::chrono::milliseconds(topic.retention_ms) - kSnoozeMargin - std::max(age, age.zero());
+    if (left >= delay) break;  // the later records are younger
+    if (left.count() > 0) shorter.emplace(lease.offset, left);
+  }
+  co_return shorter;
+}
+
+std::vector<delivery::SettleStatus> settle_each(delivery::Delivery& consumers, Settlement how,
+                                                const std::vector<delivery::Lease>& leases,
+                                                const ShorterDelays& shorter) {
+  const auto asked = how.delay;
+  std::vector<delivery::SettleStatus> statuses;
+  for (const delivery::Lease& lease : leases) {
+    how.delay = shorter.contains(lease.offset) ? shorter.at(lease.offset) : asked;
+    statuses.push_back(consumers.settle_many(how, {lease}, Nanos(0)).front());
+  }
+  return statuses;
+}
 
 Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery& consumers,
                         Offset offset, SettleMode mode) {
@@ -115,19 +157,23 @@ Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
   const storage::Pin& pin = *opened;
   delivery::Delivery& consumers = *pin->delivery;
   delivery::StoredLeases& stored = consumers.stored_leases();
+  std::vector<delivery::Lease> leases;
+  leases.reserve(indices.size());
+  for (std::size_t i : indices) {
+    leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
+  }
+  ShorterDelays shorter;
+  if (how.mode == SettleMode::release && how.delay > Nanos(0) && row.topic.retention_ms > 0)
+    shorter = co_await fit_to_retention(env_, row.topic, pin, leases, *how.delay);
   if (stored.is_ordered()) {
     const Result<void> ready = co_await stored.journal().ready(deadline);
     NARAD_CO_TRY(check(Purpose::settle, row, pin));
     NARAD_CO_TRY(ready);
   }
   NARAD_CO_TRY(check_settling(row, pin));
-  std::vector<delivery::Lease> leases;
-  leases.reserve(indices.size());
-  for (std::size_t i : indices) {
-    leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
-  }
   const Nanos visibility = lease_length(row.topic, how.visibility);
-  const auto statuses = consumers.settle_many(how, leases, visibility);
+  const auto statuses = shorter.empty() ? consumers.settle_many(how, leases, visibility)
+                                        : settle_each(consumers, how, leases, shorter);
   const bool is_urgent = stored.take_urgency();
   for (std::size_t k = 0; k < indices.size(); ++k) {
     Result<void>& result = results[indices[k]];

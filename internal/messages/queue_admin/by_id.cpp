@@ -29,7 +29,9 @@ Error unknown_message(const Topic& topic) {
 Result<void> check_reschedule(const Topic& topic, const PeekedRecord& found, UnixMillis due,
                               bool force) {
   if (found.state == MessageState::leased && !force) return message_is_leased();
-  if (found.state == MessageState::exhausted) return message_is_exhausted();
+  // The end of a lease beyond a lowered limit would make the record exhausted.
+  const bool is_beyond_limit = topic.max_deliveries != 0 && found.deliveries > topic.max_deliveries;
+  if (found.state == MessageState::exhausted || is_beyond_limit) return message_is_exhausted();
   if (topic.retention_ms == 0 ||
       due.value() - found.record.commit_time.value() < topic.retention_ms)
     return ok();

@@ -1,5 +1,6 @@
 #include "internal/messages/queue_admin/owners.h"
 
+#include "internal/storage/partitions/access.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -10,8 +11,9 @@ constexpr Nanos kOwnerChangePause = std::chrono::milliseconds(50);
 
 bool is_skipped(AskPolicy::Skip skip, const Assignment& row, bool is_reachable) {
   using enum AskPolicy::Skip;
-  return !row.used && (skip == unused || (skip == without_records && !row.remote.active()) ||
-                       (skip == unused_if_down && !is_reachable));
+  return !row.used &&
+         (skip == unused || (skip == without_records && !storage::is_being_rebuilt(row)) ||
+          (skip == unused_if_down && !is_reachable));
 }
 
 // Returns the time until which a call that has failed with `error` is repeated, if it is.

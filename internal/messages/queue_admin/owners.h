@@ -16,7 +16,7 @@ namespace narad::queue_admin {
 struct AskPolicy {
   enum class Skip : std::uint8_t {
     never,
-    without_records,  // the partition is unused, and has no objects in the store
+    without_records,  // the partition is unused, and is not being rebuilt from its objects
     unused,
     unused_if_down,
   };

@@ -1,5 +1,7 @@
 #include "internal/messages/queue_admin/redriver.h"
 
+#include <algorithm>
+
 #include "internal/cluster/metastore/selection.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/dispatch/direct_commit.h"
@@ -21,6 +23,14 @@ constexpr int kSettleAttemptsMax = 10;
 constexpr Nanos kRedriveHold = 1h;  // longer than any step
 
 std::string stored_text(std::string_view text) { return abridged(text, kRedriveTextBytesMax); }
+
+// Returns the time that the redrive's rate allows for the messages that a step can move.
+Nanos share_of_rate(const Redrive& redrive, const PeekPage& page) {
+  const std::int64_t ready =
+      std::ranges::count(page.records, MessageState::ready, &PeekedRecord::state);
+  return Nanos(1s) * std::min<std::int64_t>(ready, redrive_batch_size(redrive)) /
+         static_cast<std::int64_t>(redrive.order.rate);
+}
 
 // The records that this node's steps have skipped in [from, to) of a redrive's present partition.
 struct SkippedRecords {
@@ -58,6 +68,7 @@ struct Redriver::Step {
   const Redrive& redrive;  // in `row`
   metastore::AdvanceRedrive report;
   SkippedRecords& skipped;
+  Nanos& paced_until;  // the rate has been used up until then
   std::map<TopicPartition, Part> parts = {};
   std::uint64_t bytes = 0;  // of the parts
   RedriveTally staying = {};
@@ -109,6 +120,7 @@ Task<void> Redriver::watch() {
 Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
   bool some_stayed = false;
   SkippedRecords skipped;
+  Nanos paced_until = env_.clock.mono();
   for (Nanos pause = kRedrivePauseMin;;) {
     const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(topic);
     const bool same_topic = row && row->topic.incarnation == incarnation;
@@ -119,10 +131,12 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
       co_await uses_.metastore.changed().wait();
       continue;
     }
-    const Nanos began = env_.clock.mono();
     skipped.follow(*redrive);
-    Step step{
-        row, *redrive, {topic, incarnation, redrive->id, redrive->steps, redrive->next}, skipped};
+    Step step{row,
+              *redrive,
+              {topic, incarnation, redrive->id, redrive->steps, redrive->next},
+              skipped,
+              paced_until};
     step.looks_ahead = some_stayed;
     const Result<void> taken = co_await take_step(step);
     if (step.consumers) std::exchange(step.consumers, nullptr)->revoke(step.held);
@@ -134,10 +148,7 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
       co_await report(std::move(step.report));
     }
     pause = taken ? kRedrivePauseMin : std::min(2 * pause, kRedrivePauseMax);
-    const std::uint64_t rate = redrive->order.rate;
-    const Nanos paced = rate == 0 ? 0ns : Nanos(1s) * std::int64_t(moved) / std::int64_t(rate);
-    const Nanos rest = std::max(began + paced - env_.clock.mono(), taken ? 0ns : pause);
-    if (rest > 0ns) co_await sleep_for(env_, rest);
+    if (!taken) co_await sleep_for(env_, pause);
   }
   working_.erase(incarnation);
 }
@@ -166,6 +177,16 @@ Task<Result<void>> Redriver::take_step(Step& step) {
                      : uses_.local.search({step.source(), from.incarnation, search}, true);
   NARAD_CO_TRY(PeekPage page, co_await std::move(reading));
   std::erase_if(page.records, [end](const PeekedRecord& r) { return r.record.offset >= end; });
+  if (redrive.order.rate != 0) {
+    // The step waits before it moves anything, because its report may pass the turn to another
+    // node.
+    const Nanos now = env_.clock.mono();
+    step.paced_until = std::max(now, step.paced_until + share_of_rate(redrive, page));
+    co_await sleep_for(env_, step.paced_until - now);
+    const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(from.name);
+    const Redrive* due = row ? redrive_due_on(*row, node_id_) : nullptr;
+    if (due == nullptr || due->id != redrive.id) co_return ok();
+  }
   step.consumers = uses_.local.delivery_of(step.source(), from.incarnation);
   if (from.ordering.ordered && step.consumers && !page.records.empty()) {
     NARAD_CO_TRY(co_await read_order(step, std::move(search), page.records.back().record.offset));

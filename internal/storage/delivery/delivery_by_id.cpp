@@ -21,6 +21,21 @@ Error refusal_of(RescheduleStatus status) {
                    " messages of the partition wait or were rescheduled, which is the limit"));
 }
 
+// Changes nothing unless it returns `done`.
+RescheduleStatus reschedule_record(LeaseTable& table, Nanos now, Offset offset,
+                                   const MessageChange& change) {
+  const Nanos due = now + *change.delay;
+  const auto held = table.held(offset);
+  if (!held || !change.force) return table.reschedule(now, offset, due);
+  // The limit was lowered during the lease, whose end would make the record a dead letter.
+  if (const std::uint32_t limit = table.rules().deliveries_max;
+      limit != 0 && held->lease.deliveries > limit)
+    return RescheduleStatus::exhausted;
+  if (table.snooze(now, held->lease, due) != SettleStatus::done) return RescheduleStatus::too_many;
+  if (due <= now) (void)table.reschedule(now, offset, due);  // it is ready in any case
+  return RescheduleStatus::done;
+}
+
 // Adds the wanted records of a read that began at `from` to the page. Returns where to go on.
 Offset take_matches(DeliveryState& me, Offset from, ReadBatch batch, const IdSearch& search,
                     PeekPage& page) {
@@ -103,9 +118,7 @@ Result<std::uint64_t> Delivery::change(const MessageChange& change) {
   me.offer();
   for (const Offset offset : change.offsets) {
     if (change.delay) {
-      if (const auto held = me.table.held(offset); held && change.force)
-        (void)me.table.pass(now, held->lease);
-      const RescheduleStatus status = me.table.reschedule(now, offset, now + *change.delay);
+      const RescheduleStatus status = reschedule_record(me.table, now, offset, change);
       if (status != RescheduleStatus::done) {
         if (status != RescheduleStatus::settled) refusal = refusal_of(status);
         continue;

@@ -273,7 +273,10 @@ void LeaseTable::note_acked(Offset offset) {
 SettleStatus LeaseTable::ack_late(Nanos now, Offset offset) {
   expire(now);
   if (is_settled(offset)) return SettleStatus::stale;
-  if (const auto it = leases_.find(offset); it != leases_.end()) erase_lease(it);
+  if (const auto it = leases_.find(offset); it != leases_.end()) {
+    if (it->second.deliveries == 0) return SettleStatus::stale;  // its dead letter is being stored
+    erase_lease(it);
+  }
   if (retries_.find(offset)) ++history_version_;
   forget({offset, offset.next()});
   note_acked(offset);
@@ -281,6 +284,11 @@ SettleStatus LeaseTable::ack_late(Nanos now, Offset offset) {
 }
 
 bool LeaseTable::discard(Nanos now, Offset offset) {
+  expire(now);
+  if (const auto it = leases_.find(offset); it != leases_.end() && it->second.deliveries == 0) {
+    erase_lease(it);
+    ++history_version_;
+  }
   if (ack_late(now, offset) != SettleStatus::done) return false;
   note_not_acked({offset, offset.next()});
   return true;
@@ -317,14 +325,17 @@ SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
   const auto expired = std::find_if(expired_.rbegin(), expired_.rend(),
                                     [&](const Expired& one) { return one.lease == lease; });
   const bool has_run_out = expired != expired_.rend();
-  // A forced reschedule or a snooze may have taken the record from this holder.
-  if (is_rescheduled(offset) && uncounted(offset) > 0 && !has_run_out) return SettleStatus::stale;
+  const bool was_excused =
+      has_run_out && !expired->counted && !last.ran_out && uncounted(offset) > 0;
+  // A release or a reschedule is final, unless this lease is known to have run out after it.
+  const bool was_taken = is_rescheduled(offset) || uncounted(offset) > (was_excused ? 1U : 0U);
+  if (was_taken && !(has_run_out && last.ran_out)) return SettleStatus::stale;
   LeaseMarks marks;
   if (has_run_out) marks.holder = holders_.intern(now, expired->holder);
   // The lease continues a delivery. In doubt, that has been counted.
   std::uint32_t deliveries = std::max(last.deliveries, 1U);
-  if (has_run_out && !expired->counted && !last.ran_out && uncounted(offset) > 0) {
-    expired_.erase(std::next(expired).base());
+  if (has_run_out) expired_.erase(std::next(expired).base());
+  if (was_excused) {
     set_uncounted(offset, uncounted(offset) - 1);
     deliveries = last.deliveries + 1;
   }

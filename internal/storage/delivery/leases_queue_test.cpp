@@ -99,6 +99,33 @@ TEST(LeaseTable, LateExtend_UndoesAnExpiryButNeverANack) {
   EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::stale);
 }
 
+TEST(LeaseTable, LateExtend_UndoesNoReleaseAndNoReschedule) {
+  Bench b(2);
+  const std::vector<Lease> leases = b.take(2);
+  b.now += kVisibility;
+  ASSERT_EQ(b.table.extend_late(b.now, leases[0], 5s), SettleStatus::done);
+  ASSERT_EQ(b.table.pass(b.now, leases[0]), SettleStatus::done);
+  ASSERT_EQ(b.table.reschedule(b.now, leases[1].offset, b.now), RescheduleStatus::done);
+  for (const Lease& lease : leases)
+    EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::stale);
+  const Lease next = b.one();
+  b.now += kVisibility;
+  EXPECT_EQ(b.table.extend_late(b.now, next, 5s), SettleStatus::done);
+}
+
+TEST(LeaseTable, LateAck_IsRefusedOnlyWhileTheDeadLetterIsBeingStored) {
+  Bench b(3);
+  b.table.set_rules({1});
+  const std::vector<Lease> leases = b.take(3);
+  b.now += kVisibility;
+  std::vector<Lease> storing;
+  (void)b.table.reserve_exhausted(b.now, {Offset(0), Offset(3)}, 30s, 2, storing);
+  EXPECT_EQ(b.table.ack_late(b.now, leases[0].offset), SettleStatus::stale);
+  EXPECT_EQ(b.ack(storing.at(0)), SettleStatus::done);
+  EXPECT_TRUE(b.table.discard(b.now, leases[1].offset));
+  EXPECT_EQ(b.table.ack_late(b.now, leases[2].offset), SettleStatus::done);
+}
+
 TEST(LeaseTable, Rejects_AreLimitedAndEndWithTheDeadLetterTopic) {
   Bench b(kRejectionsMax + 1);
   b.caps.in_flight_max = kRejectionsMax + 1;

@@ -340,6 +340,22 @@ TEST_F(OneMessage, Retention_LimitsARescheduleAndIsComparedWithTheWaitingMessage
   EXPECT_TRUE(reschedule(sent, 9h));
 }
 
+TEST_F(OneMessage, SnoozeBeyondTheRetention_EndsAMinuteBeforeIt) {
+  begin(1);
+  set(parent, &metastore::TopicPatch::retention_ms, 3'600'000);
+  const MessagePtr older = accept(parent, 1);
+  c.sim.run_for(10min);
+  const MessagePtr newer = accept(parent, 1);
+  std::vector<ReceiptHandle> handles;
+  for (const api::LeasedMessage& job : take(parent)) handles.push_back(job.handle);
+  for (const Result<void>& result :
+       c.on(1, c.broker(1).settle_batch(parent.name, parent.incarnation, handles,
+                                        {SettleMode::release, 55min})))
+    ASSERT_TRUE(result);
+  EXPECT_NEAR(find({older->id}).value().second.wait_ms, 49 * 60'000, 5'000);
+  EXPECT_NEAR(find({newer->id}).value().second.wait_ms, 55 * 60'000, 5'000);
+}
+
 TEST_F(OneMessage, PausedTopic_TakesMessagesAndAcksAndWakesItsPollsWhenResumed) {
   begin(3);
   accept(parent, 1);

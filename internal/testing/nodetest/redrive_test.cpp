@@ -143,6 +143,17 @@ TEST_F(Redrives, CountRateAndCancel_BoundWhatMoves) {
   EXPECT_EQ(progress(parent).backlog, 7 + moved);
 }
 
+TEST_F(Redrives, RateWithOneMessageInEachPartition_HoldsAcrossTheirOwners) {
+  begin(3);
+  dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 6))).value();
+  for (std::uint32_t partition = 0; partition < 6; ++partition) accept(dead, 1, {}, partition);
+  c.sim.run_for(2s);
+  const Nanos began = c.sim.now();
+  EXPECT_EQ(redrive({.to = "orders", .rate = 1}).tally.moved, 6U);
+  EXPECT_GE(c.sim.now() - began, 5s);
+  EXPECT_LT(c.sim.now() - began, 8s);
+}
+
 TEST_F(Redrives, CrashesOfEveryNodeAndAMove_DoNotEndIt) {
   begin_with_dead_letters(3);
   accept(parent, 100);

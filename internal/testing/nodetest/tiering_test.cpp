@@ -392,6 +392,17 @@ TEST_F(Tiering, OwnerIsRestoredFromABackup_ContinuesAfterTheUploadedRecords) {
   EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value() + 1));
 }
 
+TEST_F(Tiering, FirstPartitionHasNeverHadAMessage_APurgeSucceeds) {
+  topic = on(1, broker(1).create_topic(topic_spec("t", 2))).value();
+  ASSERT_TRUE(alter(1000));
+  ASSERT_TRUE(on(1, broker(1).produce(message_for(topic, PartitionId(1), "job"))));
+  sim.run_for(30s);
+  ASSERT_TRUE(row().remote.active() && !row().used);
+  const auto purged = on(1, running(1).node.queues().purge(broker(1).view()->topics.get("t"), {}));
+  ASSERT_TRUE(purged) << purged.error().text();
+  EXPECT_EQ(purged.value().messages, 1U);
+}
+
 TEST_F(Tiering, DeletedTopic_LeavesNoObjectEvenAfterALateUpload) {
   create_tiered({"n2"});
   const std::string first = objects()[0];

@@ -211,6 +211,15 @@ TEST_F(LastingLeases, ForcedReschedule_CannotBeUndoneByALateExtend) {
       << "after the next lease has run out";
 }
 
+TEST_F(LastingLeases, ForcedRescheduleBeyondALoweredLimit_IsRefusedWithTheLeaseIntact) {
+  begin(1);
+  ASSERT_EQ(delivery->nack(one()), SettleStatus::done);
+  const Lease held = one();
+  delivery->set_retry_rules({1});
+  EXPECT_EQ(delivery->change({{}, {held.offset}, 0ms, true}).error().code(), Errc::conflict);
+  EXPECT_EQ(ack(held), SettleStatus::done);
+}
+
 TEST_F(LastingLeases, OutOfService_NoLeaseExpires) {
   bool serves = true;
   Event began(world.env);
@@ -244,11 +253,11 @@ TEST_F(LastingLeases, ResumedLeaseRunsOutBeforeAnyCall_ItsBackoffApplies) {
   EXPECT_EQ(offsets(1), Numbers{0});
 }
 
-TEST_F(LastingLeases, LateExtendAfterAReschedule_SurvivesACrash) {
+TEST_F(LastingLeases, LateExtendOfALeaseThatFollowsAReschedule_SurvivesACrash) {
   begin(2);
+  change(0, 0ms);
   const Lease held = one();
   world.advance(31s);
-  change(0, 0ms);
   ASSERT_EQ(delivery->settle_late(SettleMode::extend, held, 1h), SettleStatus::done);
   world.advance(5s);
   crash();
