@@ -72,6 +72,15 @@ Task<Result<Topic>> propose_link(Env& env, Proposer& proposer, RangeReader read_
 
 Task<Result<Topic>> create_child(Env& env, Proposer& proposer, RangeReader read_ranges,
                                  ChildSpec spec) {
+  const TopicRowPtr original =
+      spec.replica ? proposer.view()->topics.get(spec.link.parent) : nullptr;
+  if (original && original->topic.ordering.ordered &&
+      (spec.topic.fair || spec.topic.max_in_flight_per_key != 0 ||
+       spec.topic.max_rate_per_key != 0)) {
+    co_return Error(Errc::invalid_argument,
+                    "the replica of an ordered topic is ordered too, and takes none of fair, "
+                    "max_in_flight_per_key and max_rate_per_key: leave them out");
+  }
   CreateChild create{
       create_command(env, std::move(spec.topic)), {}, spec.replica, std::move(spec.nodes)};
   LinkCommand make_command = [create = std::move(create)](const Topic& parent, NewLink link) {
@@ -80,8 +89,8 @@ Task<Result<Topic>> create_child(Env& env, Proposer& proposer, RangeReader read_
     command.link = std::move(link);
     return Command(std::move(command));
   };
-  return propose_link(env, proposer, std::move(read_ranges), std::move(spec.link),
-                      std::move(make_command));
+  co_return co_await propose_link(env, proposer, std::move(read_ranges), std::move(spec.link),
+                                  std::move(make_command));
 }
 
 Task<Result<Topic>> attach_child(Env& env, Proposer& proposer, RangeReader read_ranges,

@@ -174,7 +174,7 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
   Messages found;
   try {
     if (auto topic = row(request.topic, request.incarnation);
-        topic && topic.value()->topic.is_fair() &&
+        topic && topic.value()->topic.fair_rules().fair &&
         co_await poll_by_rank(request, std::move(topic).value(), found)) {
       // An offer may be out of date, and says nothing about errors.
       if (found.empty()) co_return co_await poll_any(request, ticket, unavailable);

@@ -223,7 +223,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   std::uint32_t failed = 0;
   Unsent unsent{env_, *this, topic->topic};
   std::vector<LeasedMessage>& messages = unsent.messages;
-  if (!pinned && topic->topic.is_fair()) {
+  if (!pinned && topic->topic.fair_rules().fair) {
     if (Offers offers = offers_of(*topic);
         offers.best.has_tenants || !offers.unprepared.empty() || terms.fair != FairTerms())
       co_await consume_by_rank(topic, max, terms, std::move(offers), messages);

@@ -92,14 +92,14 @@ Task<void> LocalBroker::consume_by_rank(metastore::TopicRowPtr row, std::uint32_
 std::optional<FairOffer> LocalBroker::fair_offer(const std::string& topic,
                                                  Incarnation incarnation) {
   const auto found = row(topic, incarnation);
-  if (!found || !found.value()->topic.is_fair()) return std::nullopt;
+  if (!found || !found.value()->topic.fair_rules().fair) return std::nullopt;
   return offers_of(*found.value()).best;
 }
 
 Task<Result<KeyList>> LocalBroker::keys(wire::KeysCall call) {
   NARAD_CO_TRY(const Queue queue,
                co_await open_queue(call.partition, call.incarnation, Watermark::may_lag));
-  if (!queue.row->topic.is_fair())
+  if (!queue.row->topic.fair_rules().fair)
     co_return Error(Errc::not_owner, "the owner does not know yet that the topic is fair");
   if (!queue.pin) co_return KeyList();
   co_return co_await (*queue.pin)

@@ -202,6 +202,19 @@ TEST_F(FairTopic, LeaseLimitAndTurns_OutlastEveryChangeOfTheOwner) {
   });
 }
 
+TEST_F(FairTopic, ReplicaOfAnOrderedTopic_IsRefusedAndAnEarlierOneIsOnlyOrdered) {
+  begin_fair(1);
+  metastore::TopicSpec spec = topic_spec("accounts", 1);
+  spec.ordering = {.window_ms = 300'000, .ordered = true};
+  Topic ordered = c.on(1, c.broker(1).create_topic(spec)).value();
+  metastore::ChildSpec replica{topic_spec("copy", 1), {ordered.name, ordered.incarnation, 0}, true};
+  replica.topic.fair = true;
+  EXPECT_THAT(c.on(1, c.broker(1).create_child(replica)).error().text(),
+              ::testing::HasSubstr("is ordered too"));
+  ordered.fair = true;
+  EXPECT_EQ(ordered.fair_rules(), FairRules());
+}
+
 TEST_F(FairTopic, LateExtend_IsRefusedWhileTheKeyIsAtItsLimit) {
   begin_fair(1);
   set(parent, &Patch::max_in_flight_per_key, 1);

@@ -40,6 +40,8 @@ const std::string* Assignment::disk_on(std::string_view node) const {
 }
 
 FairRules Topic::fair_rules() const {
+  // Release 0.14.0 let the replica of an ordered topic be created with these settings.
+  if (ordering.ordered) return {};
   FairRules rules{is_fair(), static_cast<std::uint64_t>(max_in_flight_per_key)};
   if (max_rate_per_key != 0)
     rules.interval = std::chrono::nanoseconds(std::chrono::seconds(kRateUnit)) / max_rate_per_key;

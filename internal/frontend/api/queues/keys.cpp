@@ -44,11 +44,11 @@ Task<http::Response> list_keys(Context& context, http::Request request) {
   if (!query) co_return fail(log, "list keys", query.error());
   auto row = find_queue(context, request);
   // The topic may have just become fair through another node.
-  if (row && !row.value()->topic.is_fair() && co_await context.broker.catch_up())
+  if (row && !row.value()->topic.fair_rules().fair && co_await context.broker.catch_up())
     row = find_queue(context, request);
   if (!row) co_return fail(log, "list keys", row.error());
   const Topic& topic = row.value()->topic;
-  if (!topic.is_fair()) {
+  if (!topic.fair_rules().fair) {
     co_return http::error_response(
         409, cat("only a fair topic counts its messages by key, and ", topic.name, " is not: ",
                  topic.ordering.ordered ? "peek at its messages instead" : "set fair to true"));
