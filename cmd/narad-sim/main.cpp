@@ -303,6 +303,9 @@ int run_for_a_time(const Arguments& a) {
   sim::Report total;
   const int worst = run_shared(a, seed_at, total);
   std::printf("%s", total.text().c_str());
+  if (a.scenario != simtest::kSwarmScenario) return worst;
+  for (const std::string& pair : simtest::swarm_unmet_pairs(total.reach))
+    std::printf("never met: %s\n", pair.c_str());
   return worst;
 }
 

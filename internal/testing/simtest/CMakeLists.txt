@@ -1,5 +1,5 @@
 narad_directory(
-  DEPS pkg/base pkg/json pkg/env pkg/async pkg/sim pkg/sqlite pkg/seglog pkg/objstore/sim internal/core/model
+  DEPS pkg/base pkg/json pkg/env pkg/async pkg/sim pkg/sqlite pkg/seglog pkg/http pkg/objstore/sim internal/core/model
     internal/core/wire internal/core/config internal/cluster/metastore internal/storage/datadir
     internal/storage/fanout_cursors internal/storage/transfer internal/storage/partitions
     internal/storage/tiering/format internal/placement/planner internal/placement/plans

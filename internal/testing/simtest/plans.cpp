@@ -416,6 +416,7 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kClocksScenario, clocks_plan_of},
       {kLeasesScenario, leases_plan_of},
       {kFreeingScenario, freeing_plan_of},
+      {kSwarmScenario, swarm_plan_of},
       {kVerdictsScenario, verdicts_plan_of},
       {kCongestionScenario, congestion_plan_of},
       {kOrderedScenario, ordered_plan_of},
@@ -450,6 +451,7 @@ std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kClocksScenario) return clocks_marks();
   if (scenario == kLeasesScenario) return leases_marks();
   if (scenario == kFreeingScenario) return freeing_marks();
+  if (scenario == kSwarmScenario) return swarm_marks();
   if (scenario == kVerdictsScenario) return verdicts_marks();
   if (scenario == kCongestionScenario) return congestion_marks();
   if (scenario == kOrderedScenario) return ordered_marks();

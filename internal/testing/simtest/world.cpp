@@ -424,6 +424,7 @@ RunResult run(const sim::Plan& plan, const sim::RunRequest& request, Defect defe
   if (plan.scenario == kFairnessScenario) return run_tenants(plan, request, echo_log);
   if (plan.scenario == kLeasesScenario) return run_leases(plan, request, echo_log);
   if (plan.scenario == kFreeingScenario) return run_freeing(plan, request, echo_log);
+  if (plan.scenario == kSwarmScenario) return run_swarm(plan, request, echo_log);
   if (plan.scenario == kVerdictsScenario) return run_verdicts(plan, request, echo_log);
   if (plan.option("edges", 0) != 0) return run_order_edges(plan, request, echo_log);
   return World(plan, request, defect, echo_log).run();

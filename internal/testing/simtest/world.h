@@ -104,6 +104,14 @@ inline constexpr const char* kVerdictsScenario = "verdicts";
 sim::Plan verdicts_plan_of(std::uint64_t seed);
 std::vector<std::string> verdicts_marks();
 
+// One to five nodes, whose settings, operations and faults a seed draws together. One model judges
+// what the clients see through HTTP and SQS.
+inline constexpr const char* kSwarmScenario = "swarm";
+sim::Plan swarm_plan_of(std::uint64_t seed);
+std::vector<std::string> swarm_marks();
+// Returns the pairs of settings, operations and faults that have never met on one partition.
+std::vector<std::string> swarm_unmet_pairs(const sim::Reach& reach);
+
 // A run of "replication" without faults, in which producers overload slow links.
 inline constexpr const char* kCongestionScenario = "congestion";
 sim::Plan congestion_plan_of(std::uint64_t seed);
@@ -220,6 +228,7 @@ RunResult run_order_edges(const sim::Plan& plan, const sim::RunRequest& request,
 RunResult run_leases(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_tenants(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_freeing(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
+RunResult run_swarm(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_verdicts(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 
 }  // namespace narad::simtest

@@ -1,0 +1,123 @@
+#include "internal/testing/simtest/checks/exemptions.h"
+
+#include <algorithm>
+#include <bit>
+
+namespace narad::simtest::swarm {
+namespace {
+
+using namespace std::chrono_literals;
+using enum BreachRule::Role;
+using enum BreachRule::Topics;
+using enum Moment::Of;
+
+// The time that the nodes get, after a fault has ended, to learn who owns each partition.
+constexpr Time kAftermath = 3s;
+
+// A known finding may need no fault.
+constexpr unsigned kNoCause = 0;
+
+constexpr std::uint32_t kOfLeases = kLeaseHolds | kNoUnknownLease | kSettlementHolds | kLimitsHold |
+                                    kNoFailureAdded | kFailuresKept | kWaitHolds;
+
+constexpr BreachRule kExemptions[] = {
+    {"the last second of leases and acks", "guarantees.md",
+     "its owner crashes, is cut off or is replaced within about a second after the consume",
+     kOfLeases, unordered, kNodeFailure, kOwner, change, 2s},
+    {"the last seconds of counts and backoffs", "retries.md",
+     "A crash can lose the last seconds of them", kFailuresKept | kWaitHolds, all, kNodeFailure,
+     kOwner, change, 6s},
+    {"a lease that runs out after a crash", "work-queue.md",
+     "a lease that runs out after a crash or a failover counts as a failure only if",
+     kFailuresKept | kWaitHolds, unordered, kNodeFailure, kOwner, lapse, 0s},
+    {"a replaced owner", "guarantees.md", "it can deliver a message that its successor has deleted",
+     kRemovalHolds | kWaitHolds, unordered, kSilence, kOwner, sighting, 0s},
+    {"a lost response to a consume", "retries.md",
+     "even if the response never reached the consumer", kNoUnknownLease | kNoFailureAdded, all,
+     kNodeFailure, kOwner | kEntrance, consume, 0s},
+    {"a copy from a mirror", "guarantees.md",
+     "the node that accepted it fails, and its mirrors dispatch it too", kStoredOnce,
+     without_window, kNodeFailure, kEntrance, produce, 6s},
+    {"a mirror's file that returns", "guarantees.md",
+     "a mirror loses power before its removal of the message has reached its disk", kStoredOnce,
+     without_window, kPowerCut, kAnyNode, produce, kLong},
+    {"a reroute", "guarantees.md", "it was rerouted while its first commit had an unknown outcome",
+     kStoredOnce, without_window, kNodeFailure, kReplicaOnPath, produce, 1s},
+    {"a repeated copy", "guarantees.md",
+     "a redrive, a dead letter or a copy to a child is repeated after a failure", kStoredOnce,
+     without_window, kNodeFailure, kReplicaOnPath, copy, 2s},
+    {"a repeated carry", "operate/disks.md", "A crash meanwhile can duplicate them", kStoredOnce,
+     without_window, kNodeFailure, kOwner, carry, 0s},
+};
+
+constexpr BreachRule kKnownFindings[] = {
+    {"an orderly stop forgets leases and acks", "", "", kOfLeases, unordered, kOrderlyStop, kOwner,
+     change, 2s},
+    {"an orderly stop repeats a message that has not reached its partition", "", "", kStoredOnce,
+     without_window, kOrderlyStop, kEntrance | kReplicaOnPath, produce, 6s},
+    {"a hand-over repeats a copy", "", "", kStoredOnce, without_window, kNoCause, 0, copy, 0s},
+};
+
+bool intersect(const PartitionSet& a, const PartitionSet& b) {
+  return std::ranges::any_of(a, [&](const auto& item) {
+    const auto other = b.find(item.first);
+    return other != b.end() && (other->second & item.second) != 0;
+  });
+}
+
+bool has_struck(const BreachRule& rule, const Incident& fault, const Breach& breach) {
+  if ((fault.cause & rule.causes) == 0) return false;
+  const bool by_partition =
+      (rule.roles & kAnyNode) != 0 ||
+      ((rule.roles & kOwner) != 0 && intersect(breach.home, fault.owned)) ||
+      ((rule.roles & kReplicaOnPath) != 0 && intersect(breach.path, fault.replicated));
+  return std::ranges::any_of(breach.moments, [&](const Moment& moment) {
+    return moment.of == rule.moment && moment.span.to + rule.lead >= fault.span.from &&
+           moment.span.from - kAftermath <= fault.span.to &&
+           (by_partition || ((rule.roles & kEntrance) != 0 && fault.nodes.contains(moment.via)));
+  });
+}
+
+}  // namespace
+
+std::string_view to_string(Promise promise) {
+  constexpr std::string_view kNames[] = {"lost",
+                                         "altered",
+                                         "stored twice",
+                                         "before its delay",
+                                         "before the end of its wait",
+                                         "lease lost",
+                                         "unknown lease",
+                                         "failures forgotten",
+                                         "failures added",
+                                         "settlement undone",
+                                         "removal undone",
+                                         "out of order",
+                                         "limit exceeded",
+                                         "no progress",
+                                         "wrong response",
+                                         "wrong counts"};
+  return kNames[std::countr_zero(static_cast<std::uint32_t>(promise))];
+}
+
+std::span<const BreachRule> exemptions() { return kExemptions; }
+
+std::span<const BreachRule> known_findings() { return kKnownFindings; }
+
+const BreachRule* find_rule(std::span<const BreachRule> rules, const Breach& breach,
+                            std::span<const Incident> incidents) {
+  const std::uint32_t promises = breach.promise | (breach.may_be_duplicate ? kStoredOnce : 0U);
+  for (const BreachRule& rule : rules) {
+    if ((rule.promises & promises) == 0 || (rule.topics == unordered && breach.ordered) ||
+        (rule.topics == without_window &&
+         (rule.moment == produce ? breach.first_has_window : breach.has_window)))
+      continue;
+    const auto applies = [&](const Incident& fault) { return has_struck(rule, fault, breach); };
+    if (rule.causes == kNoCause ? std::ranges::count(breach.moments, rule.moment, &Moment::of) > 0
+                                : std::ranges::any_of(incidents, applies))
+      return &rule;
+  }
+  return nullptr;
+}
+
+}  // namespace narad::simtest::swarm

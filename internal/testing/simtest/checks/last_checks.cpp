@@ -1,0 +1,96 @@
+#include "internal/testing/simtest/checks/last_checks.h"
+
+#include <algorithm>
+
+#include "internal/core/model/names.h"
+#include "internal/offline/fsck/check.h"
+#include "internal/testing/simtest/disks.h"
+#include "internal/testing/simtest/padding.h"
+#include "pkg/base/text.h"
+
+namespace narad::simtest::swarm {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::uint64_t kIdleBytesMax = 512U << 10U;
+// The doctor reports these for the topics that the clients have chosen.
+constexpr std::string_view kFindingsOfTopics[] = {"one_copy", "topic_full", "new_dead_letters",
+                                                  "topic_paused"};
+// And these for some minutes after a stop or a fault.
+constexpr std::string_view kFindingsOfFaults[] = {"slow_node",       "server_errors",
+                                                  "leader_unstable", "disk_growth",
+                                                  "dispatch_behind", "store_failing"};
+
+std::string why_not_freed(Cluster& cluster, const Queue& queue) {
+  const Settings& settings = queue.settings();
+  if (!settings.keep_acked || *settings.keep_acked > 5s || settings.window > 30s) return {};
+  for (const int node : cluster.joined()) {
+    for (const std::string& disk : cluster.disks()) {
+      for (std::uint32_t partition = 0; partition < settings.partitions; ++partition) {
+        const std::string path = cat(disk, "/topics/", queue.name(), '/',
+                                     partition_directory_name(PartitionId(partition)), '/');
+        const std::uint64_t bytes = frame_bytes_in(cluster.machine(node).disk(), path);
+        if (bytes > kIdleBytesMax)
+          return cat('n', node, " keeps ", bytes, " bytes in ", path, ": ", settings.text);
+      }
+    }
+  }
+  return {};
+}
+
+Task<std::string> why_not_idle(Cluster& cluster, Client& client,
+                               const std::vector<const Queue*>& queues) {
+  const Reply moves = co_await client.insist({"GET", "/v1/cluster/moves?detail=1"});
+  if (!moves.body["moves"].items().empty()) co_return "a move does not end: " + moves.bytes;
+  for (const Queue* queue : queues) {
+    if (std::string why = why_not_freed(cluster, *queue); !why.empty()) co_return why;
+  }
+  const Reply doctor = co_await client.insist({"GET", "/v1/cluster/findings"});
+  for (const Json& finding : doctor.body["findings"].items()) {
+    const std::string check = finding["check"].text();
+    if (std::ranges::count(kFindingsOfTopics, check) == 0 &&
+        (cluster.judge.incidents.empty() || std::ranges::count(kFindingsOfFaults, check) == 0))
+      co_return "the doctor reports " + finding.raw();
+  }
+  co_return "";
+}
+
+}  // namespace
+
+Task<void> check_idle_cluster(Cluster& cluster, Client& client, std::vector<const Queue*> queues) {
+  // After an abort, the leader leaves a partition alone for five minutes.
+  for (Patience patience(cluster, 7min);;) {
+    const std::string why = co_await why_not_idle(cluster, client, queues);
+    if (why.empty()) break;
+    if (!co_await patience.again()) co_await client.give_up("in the end, " + why);
+  }
+  for (const Queue* queue : queues) {
+    for (std::int64_t partition = 0; partition < queue->settings().partitions; ++partition) {
+      const std::string target =
+          cat("/v1/cluster/partitions/", queue->name(), '/', partition, "/verify");
+      const Reply reply = co_await client.insist({"POST", target});
+      if (!reply.body["differences"].items().empty())
+        cluster.judge.fail(cat(target, " gets ", reply.text));
+    }
+  }
+}
+
+void check_stopped_disks(Cluster& cluster) {
+  std::vector<std::unique_ptr<sim::SimFs>> images;
+  std::vector<fsck::Target> targets;
+  for (const int node : cluster.joined()) {
+    images.push_back(image_of(cluster.machine(node).disk()));
+    for (const std::string& disk : cluster.disks()) targets.push_back({images.back().get(), disk});
+  }
+  fsck::Report report;
+  fsck::check_targets(targets, report, {});
+  for (const fsck::Finding& finding : report.findings()) {
+    if (finding.kind != fsck::Kind::note)
+      cluster.judge.fail(
+          cat("fsck reports ", to_string(finding.code), ": ", finding.where, ' ', finding.what));
+  }
+}
+
+}  // namespace narad::simtest::swarm

@@ -1,0 +1,160 @@
+#pragma once
+// Queue is the model of one topic. For each message it has the lease, the settlement, and bounds on
+// the due time and the failures. A client tells it each response, and it reports broken promises to
+// the Judge. Pure.
+//
+// After an excused breach, or a request with an unknown outcome, a message becomes a *stray*. The
+// model then requires only that it is not lost, and the client removes it on sight.
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "internal/testing/simtest/checks/job.h"
+#include "internal/testing/simtest/checks/judge.h"
+
+namespace narad::simtest::swarm {
+
+// The settings that the model needs, as the broker has reported them.
+struct Settings {
+  std::int64_t partitions = 1;
+  std::int64_t in_flight_max = 1024, acked_ahead_max = 1'000'000, key_in_flight_max = 0;
+  double key_rate_max = 0;
+  std::int64_t deliveries_max = 0, backlog_max = 0, bytes_max = 0;
+  Time backoff{0}, backoff_max{0};
+  double backoff_multiplier = 1;
+  Time visibility{0}, window{0}, child_delay{0};
+  std::optional<Time> keep_acked;
+  bool ordered = false, fair = false, paused = false, fanout_only = false;
+  std::string text;  // for reports
+};
+
+struct Settlement {
+  std::string mode;                 // as the ack route names it
+  std::optional<Time> length = {};  // of an extension, or the delay of a nack or a release
+  bool late = false;
+};
+
+// A source of counts may give only some of them.
+struct Counts {
+  std::optional<std::int64_t> ready = {}, leased = {}, delayed = {}, exhausted = {};
+};
+
+class Queue {
+ public:
+  enum State : std::uint8_t { kGone = 1, kReady = 2, kLeased = 4, kDelayed = 8 };
+  // A disagreement with a peek, which may still end by itself.
+  struct Difference {
+    Queue* queue;
+    std::size_t number;
+    Promise promise;
+    std::string text;
+  };
+
+  Queue(Judge& judge, std::string name, Settings settings);
+  const std::string& name() const { return name_; }
+  const Settings& settings() const { return settings_; }
+  Queue* dead_letters() const { return dead_letters_; }
+  Queue* source() const { return source_; }
+  Queue* child() const { return child_; }
+
+  // ---- topics
+  void changed(Settings settings);
+  void send_dead_letters_to(Queue& other);
+  void attached(Queue& child, bool from_earliest);
+  void detached();
+
+  // ---- responses
+  void accepted(const Content& content, const Response& response);
+  void maybe_accepted(const Content& content);
+  // Returns the leases of strays.
+  std::vector<Lease> delivered(const std::vector<Sighting>& batch, const Response& response);
+  void settled(Job& job, const Settlement& how, const Response& response);
+  void settled_with_old_handle(Job& job, const Settlement& how, const Response& response);
+  void deleted(Job& job, const Response& response);
+  void rescheduled(Job& job, Time delay, bool force, const Response& response);
+  void purged(const Response& response);
+  // The client will remove the message on sight.
+  void give_up(const Job& job) { lose_track(job.content.number, false); }
+  // `left` lists this topic after the redrive, which may say that it has taken all that it could.
+  // Returns how many messages must have moved.
+  std::int64_t redriven(const std::vector<std::size_t>& chosen, bool is_whole,
+                        const std::vector<Sighting>& left, Span span);
+
+  // ---- comparisons
+  // Compares a peek, appends what differs, and returns the ids of the strays in it.
+  std::vector<std::string> compare(const std::vector<Sighting>& listed, Span span,
+                                   std::vector<Difference>& differences);
+  // Call it after compare() for a topic and its dead letters. Appends the strays that neither has.
+  void find_lost_strays(std::vector<Difference>& differences);
+  // Returns how the counts differ, or an empty string. With a key, they count only its messages.
+  std::string compare(const Counts& counts, Span span, const std::string* key = nullptr);
+  void broken(const Difference& difference);
+  void broken(Promise promise, Job& job, const std::string& text);
+  // For a promise that is about no single message, and so has no exemption.
+  void fail(Promise promise, const std::string& text);
+
+  // ---- what a client may ask
+  std::vector<Job*> open();
+  std::vector<Job*> all();
+  // Returns the messages that no promise or limit can hold back.
+  std::vector<Job*> deliverable();
+  // Whether the message stays as it is until the client changes it.
+  bool is_steady(const Job& job) const;
+  bool may_be_freed(const Job& job) const;
+  // Returns when the last short lease ends, or the last copy arrives.
+  Time rests_at();
+  // Counts the strays, and their sightings.
+  std::uint64_t doubts() const { return strays_->doubts; }
+
+ private:
+  // A topic shares them with its dead-letter topic.
+  struct Strays {
+    std::map<std::size_t, bool> owed;  // by number: whether it has yet to be seen
+    std::uint64_t doubts = 0;
+  };
+
+  Job& store(const Content& content, Span due, std::vector<Moment> origin, const char* how);
+  void copy_to_child(const Job& original, Span committed);
+  Job* identify(const Sighting& seen, Span span);
+  Job* take_dead_letter(Job& origin, Span span);
+  bool check_delivery(Job& job, const Sighting& seen, const Response& response);
+  void check_order(const std::vector<Job*>& batch, const Response& response);
+  void check_leases(Job& job, const std::vector<Job*>& open, const Response& response);
+  void check_rate(Job& job, const Response& response);
+  void apply(Job& job, const Settlement& how, const Response& response);
+  void compare(Job& job, const std::string& state, Span span, std::vector<Difference>& differences);
+
+  bool is_decided(const Difference& difference, Span span) const;
+  void compare_failures(Job& job, std::int64_t failures);
+
+  void record(Job& job, const std::string& request, const Response& response);
+  void end_lease(Job& job, Span due);
+  void count_failure(Job& job, Span at, std::optional<Time> delay);
+  void ran_out(Job& job);
+  Time backoff_after(std::int64_t failures) const;
+  bool may_die(const Job& job) const;
+  bool must_die(const Job& job) const;
+  unsigned states(const Job& job, Span span) const;
+
+  bool is_stray(std::size_t number) const { return strays_->owed.contains(number); }
+  void lose_track(std::size_t number, bool owed);
+  Breach breach_of(Promise promise, const Job& job) const;
+  void broken(const Breach& breach, Job& job, const std::string& text);
+
+  Judge& judge_;
+  const std::string name_;
+  Settings settings_;
+  bool has_freed_ = false;  // its settings have allowed that within a run
+  Queue *dead_letters_ = nullptr, *source_ = nullptr, *child_ = nullptr, *parent_ = nullptr;
+  std::map<std::size_t, Job> jobs_;  // by number
+  std::vector<Job> originals_;       // as they were accepted
+  std::shared_ptr<Strays> strays_ = std::make_shared<Strays>();
+  std::uint64_t last_rank_ = 0;
+  std::vector<Moment> consumes_;
+  std::map<std::pair<std::string, std::int64_t>, std::vector<Time>> turns_;  // by key and partition
+};
+
+}  // namespace narad::simtest::swarm

@@ -1,0 +1,155 @@
+// Queue: the responses to produces, settlements and the operator's changes.
+#include <algorithm>
+#include <set>
+
+#include "internal/testing/simtest/checks/queue.h"
+#include "pkg/base/text.h"
+
+namespace narad::simtest::swarm {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+std::string describe(const Settlement& how) {
+  return cat(how.late ? "a late " : "a ", how.mode, how.length ? " for " + show(*how.length) : "");
+}
+
+}  // namespace
+
+void Queue::accepted(const Content& content, const Response& response) {
+  Job& job = store(content, response.span.plus(content.delay),
+                   {{Moment::Of::produce, response.span, response.via}}, "accepted");
+  job.rank = ++last_rank_;
+  originals_.push_back(job);
+  if (child_ != nullptr) copy_to_child(job, response.span);
+}
+
+void Queue::maybe_accepted(const Content& content) {
+  lose_track(content.number, false);
+  if (child_ != nullptr) child_->lose_track(content.number, false);
+}
+
+void Queue::settled(Job& job, const Settlement& how, const Response& response) {
+  record(job, describe(how), response);
+  const bool has_lapsed = !job.is_held(response.span.to), is_ack = how.mode == "ack";
+  // SQS confirms the delete of a message that has become a dead letter.
+  const bool is_unknown =
+      response.status == 410
+          ? job.may_vanish || (response.unsure && (has_lapsed || how.mode == "extend"))
+          : job.lease->sqs && has_lapsed && (may_die(job) || job.may_vanish);
+  if (response.status != 204 && response.status != 410) {
+    broken(kTrueResponse, job, response.text);
+  } else if (is_unknown) {
+    lose_track(job.content.number, !is_ack && !job.may_vanish);
+  } else if (response.status == 204 || response.unsure) {
+    apply(job, how, response);
+  } else if (!has_lapsed) {
+    broken(kLeaseHolds, job, response.text);
+  } else if (how.late && is_ack && !settings_.ordered && !may_die(job)) {
+    broken(kLeaseHolds, job, "a late ack is refused: " + response.text);
+  } else {
+    ran_out(job);
+  }
+}
+
+void Queue::apply(Job& job, const Settlement& how, const Response& response) {
+  const bool has_lapsed = !job.is_held(response.span.to);
+  if (how.mode == "ack") {
+    job.ending = Ending::acked;
+  } else if (how.mode == "extend") {
+    job.lease->ends = response.span.plus(how.length.value_or(settings_.visibility));
+    if (has_lapsed) check_leases(job, open(), response);
+  } else if (how.mode == "nack" && job.lease->sqs) {  // a visibility of 0, which has no backoff
+    if (has_lapsed) job.moments.push_back({Moment::Of::lapse, {job.lease->since, judge_.now()}});
+    count_failure(job, response.span, std::nullopt);
+    job.due.from = 0s;
+  } else if (how.mode == "nack") {
+    count_failure(job, response.span, how.length);
+  } else {
+    job.rejected = how.mode == "reject";
+    job.failures_max += job.rejected ? 1 : 0;
+    end_lease(job, response.span.plus(how.length.value_or(0s)));
+  }
+}
+
+void Queue::settled_with_old_handle(Job& job, const Settlement& how, const Response& response) {
+  record(job, describe(how) + " with an old handle", response);
+  if (!how.late) {
+    if (response.status != 410) broken(kSettlementHolds, job, "an ended lease still works");
+  } else if (response.status == 204) {
+    job.ending = Ending::acked;
+  } else if (response.unsure) {
+    lose_track(job.content.number, false);
+  } else {
+    broken(kLeaseHolds, job, "a late ack is refused: " + response.text);
+  }
+}
+
+void Queue::deleted(Job& job, const Response& response) {
+  record(job, "a delete", response);
+  if (response.status != 204 && !response.unsure) return broken(kTrueResponse, job, response.text);
+  job.ending = response.status == 204 ? Ending::removed : Ending::acked;
+}
+
+// A refusal changes nothing.
+void Queue::rescheduled(Job& job, Time delay, bool force, const Response& response) {
+  record(job, cat(force ? "a forced" : "a", " reschedule by ", show(delay)), response);
+  const bool is_refused = job.lease && !force;
+  const bool is_exhausted =
+      settings_.deliveries_max > 0 && job.failures_max >= settings_.deliveries_max;
+  if (response.status == 204 && is_refused) return broken(kLeaseHolds, job, "it was rescheduled");
+  if (response.status == 204) return end_lease(job, response.span.plus(delay));
+  if (response.status != 409) return broken(kTrueResponse, job, response.text);
+  if (!is_refused && !is_exhausted) broken(kNoUnknownLease, job, response.text);
+}
+
+void Queue::purged(const Response& response) {
+  for (Job* job : open()) {
+    record(*job, "a purge", response);
+    job->ending = Ending::removed;
+  }
+  for (auto& [number, owed] : strays_->owed) owed = false;
+}
+
+std::int64_t Queue::redriven(const std::vector<std::size_t>& chosen, bool is_whole,
+                             const std::vector<Sighting>& left, Span span) {
+  std::set<std::size_t> stayed;
+  for (const Sighting& seen : left) stayed.insert(seen.number);
+  const Moment copied{Moment::Of::copy, span};
+  const std::uint64_t rank = ++source_->last_rank_;
+  std::int64_t moved = 0;
+  for (Job* job : open()) {
+    const std::size_t number = job->content.number;
+    const bool is_chosen = std::ranges::count(chosen, number) > 0;
+    const unsigned allowed = states(*job, span);
+    if (stayed.contains(number) && judge_.has_failure_in(span)) {
+      lose_track(number, true);  // its copy may be in the source too
+    } else if (stayed.contains(number)) {
+      if (is_whole && is_chosen && allowed == kReady && !settings_.ordered)
+        broken(kProgress, *job, "a redrive has left it behind");
+    } else if (!is_chosen || (allowed & kReady) == 0) {
+      broken(!is_chosen   ? kNotLost
+             : job->lease ? kLeaseHolds
+                          : kWaitHolds,
+             *job, "a redrive has taken it");
+    } else {
+      job->ending = Ending::moved;
+      job->moments.push_back({Moment::Of::change, span});
+      job->note(span.to, "redriven");
+      // A duplicate from its first way into the source would pass for the redriven message.
+      std::vector<Moment> origin{copied};
+      for (const Moment& moment : source_->jobs_.at(number).moments) {
+        if (moment.of == Moment::Of::produce || moment.of == Moment::Of::copy)
+          origin.push_back(moment);
+      }
+      Job& back = source_->store(job->content, {}, std::move(origin), "redriven");
+      back.rank = rank;
+      ++moved;
+    }
+  }
+  judge_.reach.hit("seen: a redriven message", static_cast<std::uint64_t>(moved));
+  return moved;
+}
+
+}  // namespace narad::simtest::swarm

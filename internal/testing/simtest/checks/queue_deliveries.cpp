@@ -1,0 +1,197 @@
+// Queue: what a consume may return.
+#include <algorithm>
+#include <set>
+
+#include "internal/testing/simtest/checks/queue.h"
+#include "pkg/base/text.h"
+
+namespace narad::simtest::swarm {
+
+using namespace std::chrono_literals;
+
+// Returns null unless the message was due to become a dead letter.
+Job* Queue::take_dead_letter(Job& origin, Span span) {
+  if (origin.ending != Ending::none || !source_->may_die(origin)) {
+    const Promise promise = origin.ending == Ending::none      ? kNoFailureAdded
+                            : origin.ending == Ending::removed ? kRemovalHolds
+                                                               : kSettlementHolds;
+    source_->broken(promise, origin, "it has become a dead letter");
+    return nullptr;
+  }
+  Time since = origin.born;
+  for (const Moment& moment : origin.moments) {
+    if (moment.of == Moment::Of::change) since = moment.span.from;
+  }
+  origin.ending = Ending::moved;
+  origin.moments.push_back({Moment::Of::change, {since, span.to}});
+  origin.note(span.to, "seen as a dead letter");
+  judge_.reach.hit("seen: a dead letter");
+  return &store(origin.content, {}, {{Moment::Of::copy, {since, span.to}}}, "a dead letter");
+}
+
+// Checks a message from a consume or a peek. Returns null for a stray.
+Job* Queue::identify(const Sighting& seen, Span span) {
+  const auto find = [&](Queue* queue) -> Job* {
+    return queue != nullptr && queue->jobs_.contains(seen.number) ? &queue->jobs_.at(seen.number)
+                                                                  : nullptr;
+  };
+  if (is_stray(seen.number)) return nullptr;
+  Job *job = find(this), *origin = find(source_);
+  const bool may_die_again = job != nullptr && origin != nullptr && job->ending == Ending::moved &&
+                             job->place != seen.place && origin->ending == Ending::none &&
+                             source_->may_die(*origin);
+  if (origin != nullptr && (job == nullptr || may_die_again)) {
+    job = take_dead_letter(*origin, span);
+    if (job == nullptr) return nullptr;
+  }
+  if (Job* original = find(parent_); job == nullptr && parent_ != nullptr &&
+                                     (original != nullptr || parent_->is_stray(seen.number))) {
+    // It is from before the attach, so the parent has committed it again.
+    if (original != nullptr) parent_->broken(kStoredOnce, *original, "a later child has it");
+    lose_track(seen.number, false);
+    return nullptr;
+  }
+  if (job == nullptr) {
+    fail(kTrueResponse, cat("it has message ", seen.number, ", which was never accepted for it"));
+    return nullptr;
+  }
+  const Content& sent = job->content;
+  if (seen.id != sent.id || seen.key != sent.key || seen.tagged != sent.tagged ||
+      seen.payload != sent.payload()) {
+    broken(kNotAltered, *job, cat(seen.id, ' ', seen.key, ' ', seen.payload.substr(0, 40)));
+    return nullptr;
+  }
+  if (job->place && *job->place != seen.place) {
+    if (!job->may_be_carried || job->place->partition != seen.place.partition) {
+      broken(kStoredOnce, *job, cat("also at ", seen.place.partition, ':', seen.place.offset));
+      return nullptr;
+    }
+    job->note(span.to, cat("carried from offset ", job->place->offset));
+    job->arrives = span.to;
+    judge_.reach.hit("seen: a carried message");
+  }
+  job->place = seen.place;
+  return job;
+}
+
+// Returns false if the message must not have been delivered.
+bool Queue::check_delivery(Job& job, const Sighting& seen, const Response& response) {
+  const Time at = response.span.to;
+  const std::string what =
+      cat("delivered by n", response.via, " at ", show(at), " with the count ", seen.count);
+  if (job.lease && !job.is_held(at) && job.ending == Ending::none) ran_out(job);
+  std::optional<Promise> promise;
+  if (job.ending != Ending::none) {
+    promise = job.ending == Ending::removed ? kRemovalHolds : kSettlementHolds;
+  } else if (job.lease) {
+    promise = kLeaseHolds;
+  } else if (job.rejected) {
+    promise = kSettlementHolds;
+  } else if (at < job.due.from - kRounding) {
+    promise = job.due_is_delay ? kDelayHolds : kWaitHolds;
+  } else if (must_die(job) || (seen.count > 0 && seen.count <= job.failures_min)) {
+    promise = kFailuresKept;
+  } else if (seen.count > job.failures_max + 1) {
+    promise = kNoFailureAdded;
+  } else if (settings_.paused) {
+    promise = kLimitsHold;
+  }
+  if (promise) broken(*promise, job, what);
+  return !promise;
+}
+
+std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Response& response) {
+  consumes_.push_back({Moment::Of::consume, response.span, response.via});
+  std::vector<Lease> strays;
+  std::vector<Job*> leased;
+  std::set<std::string> keys;
+  for (const Sighting& seen : batch) {
+    Job* job = identify(seen, response.span);
+    const bool is_first_of_key = keys.insert(seen.key).second;
+    if (job == nullptr || !check_delivery(*job, seen, response)) {
+      strays.push_back(seen.lease);
+      strays_->owed[seen.number] = false;
+      ++strays_->doubts;
+      continue;
+    }
+    if (seen.count > 0) {  // the count confirms all earlier changes
+      job->failures_min = job->failures_max = seen.count - 1;
+      std::erase_if(job->moments, [](const Moment& moment) {
+        return moment.of == Moment::Of::change || moment.of == Moment::Of::lapse;
+      });
+    }
+    job->lease = seen.lease;
+    job->lease->behind = settings_.ordered && !is_first_of_key;
+    record(*job,
+           cat(seen.lease.sqs ? "a receive" : "a consume", " until ", show(seen.lease.ends.from),
+               " with the count ", seen.count),
+           response);
+    leased.push_back(job);
+  }
+  judge_.reach.hit("seen: a delivery", leased.size());
+  if (settings_.ordered) check_order(leased, response);
+  const std::vector<Job*> others = leased.empty() ? leased : open();
+  for (Job* job : leased) {
+    check_leases(*job, others, response);
+    check_rate(*job, response);
+  }
+  return strays;
+}
+
+void Queue::check_order(const std::vector<Job*>& batch, const Response& response) {
+  std::map<std::string, const Job*> last;  // by key
+  for (Job* job : batch) {
+    const Job*& before = last[job->content.key];
+    if (before != nullptr && job->rank != 0 && job->rank < before->rank)
+      broken(kOrderHolds, *job, cat("it follows message ", before->content.number, " in a batch"));
+    before = job;
+  }
+  const std::set<const Job*> in_batch(batch.begin(), batch.end());
+  for (Job* other : batch.empty() ? batch : open()) {
+    const auto later = last.find(other->content.key);
+    if (later == last.end() || other->content.key.empty() || in_batch.contains(other) ||
+        other->may_vanish)
+      continue;
+    const bool is_earlier = other->rank != 0 && other->rank < later->second->rank;
+    if (other->is_held(response.span.to) || (is_earlier && !may_die(*other)))
+      broken(kOrderHolds, *other, cat("message ", later->second->content.number, " was leased"));
+  }
+}
+
+// A late extend is limited only by its key.
+void Queue::check_leases(Job& job, const std::vector<Job*>& open, const Response& response) {
+  const bool is_new = job.lease->since == response.span.from;
+  const auto exceeds = [&](std::int64_t limit, bool by_key) {
+    if (limit == 0 || std::ssize(open) <= limit) return false;
+    const auto counts = [&](const Job* other) {
+      return other->is_held(response.span.to) && !other->may_vanish &&
+             other->place->partition == job.place->partition &&
+             (!by_key || other->content.key == job.content.key);
+    };
+    const auto is_certain = [&](const Job* other) {
+      return counts(other) && !judge_.is_covered(breach_of(kLeaseHolds, *other));
+    };
+    return std::ranges::count_if(open, counts) > limit &&
+           std::ranges::count_if(open, is_certain) > limit;
+  };
+  if (is_new && exceeds(settings_.in_flight_max, false))
+    broken(kLimitsHold, job, "its partition has too many leases");
+  if (!job.content.key.empty() && exceeds(settings_.key_in_flight_max, true))
+    broken(kLimitsHold, job, "its key has too many leases");
+}
+
+// An idle key saves up one second's worth of deliveries.
+void Queue::check_rate(Job& job, const Response& response) {
+  if (settings_.key_rate_max == 0 || job.content.key.empty()) return;
+  std::vector<Time>& turns = turns_[{job.content.key, job.place->partition}];
+  turns.push_back(response.span.from);
+  for (std::size_t i = 0; i < turns.size(); ++i) {
+    const std::chrono::duration<double> length = response.span.to - turns[i] + 1s;
+    if (static_cast<double>(turns.size() - i) > settings_.key_rate_max * length.count() + 1)
+      return broken(
+          kLimitsHold, job,
+          cat("its key has had ", turns.size() - i, " deliveries since ", show(turns[i])));
+  }
+}
+
+}  // namespace narad::simtest::swarm

@@ -1,0 +1,140 @@
+// The model of "swarm" against planted faults of a broker, and its table of exemptions.
+#include "internal/testing/simtest/checks/queue.h"
+
+#include <gmock/gmock.h>
+
+#include <fstream>
+#include <iterator>
+
+#include "pkg/base/text.h"
+
+namespace narad::simtest::swarm {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::HasSubstr;
+
+class QueueModel : public ::testing::Test {
+ protected:
+  Response response(int status) const { return {status, {now, now}, 0, false, ""}; }
+  static Content content(std::size_t number) { return {number, 10, cat("id", number), "key"}; }
+  Sighting sighting(std::size_t number, std::int64_t count = 1) const {
+    const Content sent = content(number);
+    return {number,         sent.id, sent.key,
+            sent.payload(), false,   {0, static_cast<std::int64_t>(number)},
+            "ready",        count,   {"handle", false, now, {now + 30s, now + 30s}}};
+  }
+  // Accepts two messages, and delivers the first.
+  void begin() {
+    for (const std::size_t number : {1, 2}) queue.accepted(content(number), response(202));
+    deliver(sighting(1));
+  }
+  void deliver(const Sighting& seen) { (void)queue.delivered({seen}, response(200)); }
+  void settle(const Settlement& how) { queue.settled(*queue.open().front(), how, response(204)); }
+  void change(const std::function<void(Settings&)>& edit) {
+    Settings settings = queue.settings();
+    edit(settings);
+    queue.changed(settings);
+  }
+  void crash_owner_of(std::uint64_t partitions) {
+    judge.incidents.push_back({kCrash, {now, now + 1s}, {1}, {{"jobs", partitions}}});
+  }
+
+  Time now = 100s;
+  Judge judge{[this] { return now; }};
+  Queue queue{judge, "jobs", {}};
+};
+
+TEST_F(QueueModel, LeaseRunsOut_TheMessageMayComeAgainWithTheNextCount) {
+  begin();
+  now += 31s;
+  deliver(sighting(1, 2));
+  EXPECT_EQ(judge.violation(), "");
+  now += 31s;
+  deliver(sighting(1, 2));
+  EXPECT_THAT(judge.violation(), HasSubstr("failures forgotten"));
+}
+
+TEST_F(QueueModel, SecondHolder_IsALostLease) {
+  begin();
+  deliver(sighting(1, 2));
+  EXPECT_THAT(judge.violation(), HasSubstr("lease lost"));
+}
+
+TEST_F(QueueModel, DeliveryDuringABackoff_IsEarly) {
+  change([](Settings& settings) { settings.backoff = 2s; });
+  begin();
+  settle({"nack"});
+  now += 1s;
+  deliver(sighting(1, 2));
+  EXPECT_THAT(judge.violation(), HasSubstr("before the end of its wait"));
+}
+
+TEST_F(QueueModel, SecondLeaseOfAKey_BreaksTheOrder) {
+  change([](Settings& settings) { settings.ordered = true; });
+  begin();
+  deliver(sighting(2));
+  EXPECT_THAT(judge.violation(), HasSubstr("out of order"));
+}
+
+TEST_F(QueueModel, SecondLeaseOfAKey_BreaksALimitOfOne) {
+  change([](Settings& settings) { settings.key_in_flight_max = 1; });
+  begin();
+  deliver(sighting(2));
+  EXPECT_THAT(judge.violation(), HasSubstr("limit exceeded"));
+}
+
+TEST_F(QueueModel, MessageThatWasRefused_MustNotAppear) {
+  deliver(sighting(1));
+  EXPECT_THAT(judge.violation(), HasSubstr("never accepted"));
+}
+
+TEST_F(QueueModel, Counts_MustAgreeWithTheStates) {
+  begin();
+  EXPECT_EQ(queue.compare(Counts{1, 1, 0}, {now, now}), "");
+  EXPECT_THAT(queue.compare(Counts{2, 0, 0}, {now, now}), HasSubstr("2 ready instead of 1 to 1"));
+}
+
+TEST_F(QueueModel, MessageIsInNoPeek_NoCrashExcusesIt) {
+  begin();
+  crash_owner_of(1);
+  now += 1s;
+  std::vector<Queue::Difference> differences;
+  (void)queue.compare({}, {now, now}, differences);
+  for (const Queue::Difference& difference : differences) queue.broken(difference);
+  EXPECT_THAT(judge.violation(), HasSubstr("lost: message 1"));
+}
+
+TEST_F(QueueModel, AckedMessageReturns_OnlyACrashOfItsOwnerSoonAfterTheAckExcusesIt) {
+  struct Case {
+    std::uint64_t partitions;
+    Time after;
+    bool is_excused;
+  };
+  for (const Case& c : {Case{1, 1s, true}, Case{2, 1s, false}, Case{1, 10s, false}}) {
+    Judge own([this] { return now; });
+    Queue jobs(own, "jobs", {});
+    jobs.accepted(content(1), response(202));
+    (void)jobs.delivered({sighting(1)}, response(200));
+    jobs.settled(*jobs.open().front(), {"ack"}, response(204));
+    now += c.after;
+    own.incidents.push_back({kCrash, {now, now + 1s}, {1}, {{"jobs", c.partitions}}});
+    now += 1min;
+    EXPECT_EQ(jobs.delivered({sighting(1)}, response(200)).size(), 1U);
+    EXPECT_EQ(own.violation().empty(), c.is_excused) << own.violation();
+  }
+}
+
+TEST(Exemptions, EachRow_QuotesTheManualAndNeedsAFault) {
+  for (const BreachRule& rule : exemptions()) {
+    std::ifstream page(cat("docs/", rule.page));
+    EXPECT_THAT(std::string(std::istreambuf_iterator<char>(page), {}), HasSubstr(rule.sentence));
+    EXPECT_NE(rule.causes, 0U) << rule.name;
+    EXPECT_EQ(rule.causes & kOrderlyStop, 0U) << rule.name;
+    EXPECT_EQ(rule.promises & (kNotLost | kNotAltered | kDelayHolds | kOrderHolds), 0U)
+        << rule.name;
+  }
+}
+
+}  // namespace
+}  // namespace narad::simtest::swarm

@@ -1,0 +1,311 @@
+#include "internal/testing/simtest/faults/operator.h"
+
+#include <algorithm>
+#include <bit>
+#include <utility>
+
+#include "internal/core/model/feature_level.h"
+#include "pkg/base/text.h"
+
+namespace narad::simtest::swarm {
+
+using namespace std::chrono_literals;
+using Kill = sim::Machine::Kill;
+
+constexpr const char* kBallastPath = "/ballast";
+// A node refills its reserve within this time.
+constexpr Time kRefillTime = 5s;
+
+std::span<const Operator::Action> Operator::actions() {
+  static constexpr Action kActions[] = {
+      {"restart", true, false, true, &Operator::restart},
+      {"restart_all", true, true, false, &Operator::restart_all},
+      {"join", true, true, false, &Operator::join},
+      {"leave", true, true, false, &Operator::leave},
+      {"kill", false, false, true, &Operator::kill},
+      {"cut_power", false, false, true, &Operator::cut_power},
+      {"cut_all_power", false, true, false, &Operator::cut_all_power},
+      {"pause", false, false, true, &Operator::pause},
+      {"isolate", false, true, true, &Operator::isolate},
+      {"break_link", false, true, true, &Operator::break_link},
+      {"reset_connections", false, true, false, &Operator::reset_connections},
+      {"stall_disk", false, false, true, &Operator::stall_disk},
+      {"fill_disk", false, false, true, &Operator::fill_disk},
+      {"fill_all_disks", false, true, false, &Operator::fill_all_disks},
+      {"break_store", false, false, false, &Operator::break_store},
+  };
+  return kActions;
+}
+
+Task<void> Operator::await(std::string what, Time limit, std::function<bool()> done) {
+  for (const Time end = cluster_.sim.now() + limit; !done(); co_await client_.sleep(100ms)) {
+    if (cluster_.sim.now() > end)
+      co_await client_.give_up("no progress: the operator waits for " + what);
+  }
+}
+
+Task<void> Operator::await_ready(std::vector<int> nodes) {
+  // A load balancer adds each node as soon as it is ready.
+  co_await await("ready nodes", 90s, [&] {
+    std::erase_if(nodes, [this](int node) {
+      return cluster_.member(node).in_rotation = cluster_.is_ready(node);
+    });
+    return nodes.empty();
+  });
+}
+
+Task<void> Operator::await_in_sync() {
+  co_await client_.sleep(1s);
+  co_await await("replicas in sync", 90s, [this] { return cluster_.is_in_sync(); });
+}
+
+Task<void> Operator::await_founders() {
+  co_await await_ready(cluster_.joined());
+  co_await await("the feature level", 1min, [this] {
+    return cluster_.newest() &&
+           cluster_.newest()->feature_level >= cluster_.member(0).feature_level &&
+           cluster_.newest()->members.size() == cluster_.joined().size();
+  });
+  co_await client_.sleep(1s);
+}
+
+Task<void> Operator::follow_plan() {
+  const Time began = cluster_.sim.now();
+  for (const sim::Fault& line : cluster_.plan.faults) {
+    const auto action = std::ranges::find(actions(), line.kind, &Action::name);
+    if (action == actions().end()) continue;
+    co_await client_.sleep(began + 1ms * line.at_ms - cluster_.sim.now());
+    while (cluster_.awaited_until > cluster_.sim.now()) co_await client_.sleep(100ms);
+    if (action->is_planned) co_await await_in_sync();
+    co_await carry_out(*action, line);
+  }
+}
+
+Task<void> Operator::make_fault_last(std::function<bool()> is_over) {
+  for (const sim::Fault& line : cluster_.plan.faults) {
+    for (const Action& action : actions()) {
+      if (line.kind != cat("lasting:", action.name)) continue;
+      co_await await_in_sync();
+      is_over_ = std::move(is_over);
+      co_await carry_out(action, line);
+      is_over_ = {};
+      co_return;
+    }
+  }
+}
+
+Task<void> Operator::carry_out(const Action& action, const sim::Fault& line) {
+  const std::vector<int> nodes = cluster_.joined();
+  node_ = nodes[static_cast<std::size_t>(line.node) % nodes.size()];
+  random_ = sim::Rng(static_cast<std::uint64_t>(line.number));
+  NARAD_LOG_INFO(cluster_.client_env().log, "action", {"kind", line.kind}, {"node", node_});
+  cluster_.judge.reach.hit("action: " + line.kind);
+  co_await (this->*action.run)();
+  if (!incident_) co_return;
+  for (const auto& [topic, bits] : cluster_.judge.incidents[*incident_].replicated) {
+    const auto row = cluster_.newest()->topics.get(topic);
+    if (row && row->assignments.size() == 1) cluster_.judge.meet(topic, std::string(action.name));
+  }
+  cluster_.end_incident(*std::exchange(incident_, std::nullopt));
+}
+
+void Operator::begin(Cause cause, std::set<int> nodes) {
+  incident_ = cluster_.begin_incident(cause, std::move(nodes));
+}
+
+// During a lasting fault, the load balancer avoids a node that has failed by itself.
+Task<void> Operator::let_last() {
+  if (!is_over_)
+    co_return co_await client_.sleep(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 10'000));
+  const bool was_in_rotation = cluster_.member(node_).in_rotation;
+  if (cluster_.judge.incidents[*incident_].nodes.size() == 1)
+    cluster_.member(node_).in_rotation = false;
+  cluster_.tolerate();
+  while (!is_over_()) co_await client_.sleep(100ms);
+  cluster_.member(node_).in_rotation = was_in_rotation;
+  cluster_.interrupt();
+}
+
+int Operator::other() const {
+  const std::vector<int> nodes = cluster_.joined();
+  const auto next = std::ranges::upper_bound(nodes, node_);
+  return next != nodes.end() ? *next : nodes.front();
+}
+
+// ---- planned work ------------------------------------------------------------------------------
+
+Task<void> Operator::stop(std::vector<int> nodes) {
+  // The nodes stop together, or one after the other.
+  const Time gap = 1ms * (random_.below(2) == 0 ? 0 : random_.below(3'000));
+  for (; !nodes.empty(); nodes.erase(nodes.begin())) {
+    std::swap(nodes.front(), nodes[random_.below(nodes.size())]);
+    cluster_.stop(nodes.front());
+    if (nodes.size() > 1 && gap > 0s) co_await client_.sleep(gap);
+  }
+  co_await await("a stop", 1min, [this] {
+    return std::ranges::none_of(cluster_.joined(),
+                                [this](int node) { return cluster_.is_stopping(node); });
+  });
+}
+
+// A member of the previous release returns upgraded.
+Task<void> Operator::restart() {
+  begin(kOrderlyStop, {node_});
+  const std::vector<int> nodes{node_};
+  co_await stop(nodes);
+  co_await let_last();
+  cluster_.member(node_).feature_level = kSupportedFeatureLevel;
+  cluster_.start(node_);
+  co_await await_ready(nodes);
+}
+
+Task<void> Operator::stop_all() { co_await stop(cluster_.joined()); }
+
+Task<void> Operator::restart_all() {
+  const std::vector<int> nodes = cluster_.joined();
+  begin(kOrderlyStop, {nodes.begin(), nodes.end()});
+  co_await stop(nodes);
+  for (const int node : nodes) cluster_.start(node, 1ms * random_.below(4'000));
+  co_await await_ready(nodes);
+}
+
+Task<void> Operator::restart_at_end() {
+  co_await restart_all();
+  cluster_.end_incident(*std::exchange(incident_, std::nullopt));
+}
+
+Task<void> Operator::join() {
+  const int node = static_cast<int>(cluster_.members.size()) - 1;
+  if (cluster_.machine(node).boots() > 0) co_return;
+  begin(kOrderlyStop, {});
+  cluster_.start(node);
+  const std::vector<int> nodes{node};
+  co_await await_ready(nodes);
+}
+
+// The cluster stays healthy meanwhile.
+Task<void> Operator::leave() {
+  if (cluster_.joined().size() <= 3) co_return;
+  Cluster::Member& member = cluster_.member(node_);
+  member.leaves = true;
+  const std::string target = cat("/v1/cluster/members/", member.machine->host(), "/decommission");
+  const Reply reply = co_await client_.insist({"POST", target});
+  member.leaves = reply.status == 204 || reply.unsure;
+  if (!member.leaves) co_return;
+  member.in_rotation = false;
+  co_await await("a decommission", 4min, [&] { return !member.joined; });
+  cluster_.judge.reach.hit("seen: a decommission");
+}
+
+// ---- faults ------------------------------------------------------------------------------------
+
+Task<void> Operator::crash(std::vector<int> nodes, Kill how) {
+  begin(how == Kill::power_cut ? kPowerCut : kCrash, {nodes.begin(), nodes.end()});
+  for (const int node : nodes) cluster_.machine(node).kill_soon(how);
+  co_await client_.sleep(1ms);
+  co_await let_last();
+  for (const int node : nodes) cluster_.start(node, 1ms * random_.below(1'000));
+  co_await await_ready(nodes);
+}
+
+Task<void> Operator::kill() { return crash({node_}, Kill::process_exit); }
+
+Task<void> Operator::cut_power() { return crash({node_}, Kill::power_cut); }
+
+Task<void> Operator::cut_all_power() { return crash(cluster_.joined(), Kill::power_cut); }
+
+Task<void> Operator::pause() {
+  begin(kSilence, {node_});
+  cluster_.machine(node_).pause();
+  co_await let_last();
+  cluster_.machine(node_).resume();
+}
+
+// Clients still reach the node.
+Task<void> Operator::isolate() {
+  begin(kSilence, {node_});
+  for (const int node : cluster_.joined()) {
+    if (node == node_) continue;
+    cluster_.net.block(node, node_);
+    cluster_.net.block(node_, node);
+  }
+  co_await let_last();
+  cluster_.net.heal();
+}
+
+Task<void> Operator::break_link() {
+  begin(kSilence, {node_, other()});
+  cluster_.net.block(node_, other());
+  if (random_.below(2) == 0) cluster_.net.block(other(), node_);
+  co_await let_last();
+  cluster_.net.heal();
+}
+
+Task<void> Operator::reset_connections() {
+  begin(kSilence, {node_, other()});
+  for (std::uint64_t left = random_.range(1, 10); left > 0; --left) {
+    cluster_.net.reset_connections(node_, other());
+    co_await client_.sleep(1ms * random_.below(300));
+  }
+}
+
+// The calls that hang never return, so the machine must be reset.
+Task<void> Operator::stall_disk() {
+  begin(kSilence, {node_});
+  sim::Machine& machine = cluster_.machine(node_);
+  const Time usual = std::exchange(machine.disk().faults.sync_latency, kLong);
+  co_await let_last();
+  machine.disk().faults.sync_latency = usual;
+  const std::size_t reset = cluster_.begin_incident(kPowerCut, {node_});
+  machine.kill_soon(Kill::power_cut);
+  cluster_.start(node_, 1s);
+  co_await client_.sleep(1s);
+  const std::vector<int> nodes{node_};
+  co_await await_ready(nodes);
+  cluster_.end_incident(reset);
+}
+
+// Another program takes all the space. The disk stays full through a restart or a crash.
+Task<void> Operator::fill(std::vector<int> nodes) {
+  begin(kFullDisk, {nodes.begin(), nodes.end()});
+
+  for (const int node : nodes) {
+    sim::SimFs& disk = cluster_.machine(node).disk();
+    const auto ballast = disk.open(kBallastPath, OpenMode::create);
+    NARAD_ASSERT(ballast.value()->allocate(disk.space("/").value().available));
+  }
+  co_await let_last();
+  if (!is_over_ && random_.below(2) == 0) {
+    const std::vector<int> one{node_};
+    if (random_.below(2) == 0) co_await stop(one);
+    cluster_.machine(node_).kill_soon(Kill::process_exit);
+    cluster_.start(node_, 1s);
+    co_await client_.sleep(1s);
+    co_await let_last();
+  }
+  for (const int node : nodes) {
+    NARAD_ASSERT(cluster_.machine(node).disk().remove(kBallastPath));
+    NARAD_ASSERT(cluster_.machine(node).disk().sync_dir("/"));
+  }
+  co_await await_ready(nodes);
+  co_await client_.sleep(kRefillTime);
+}
+
+Task<void> Operator::fill_disk() { return fill({node_}); }
+
+Task<void> Operator::fill_all_disks() { return fill(cluster_.joined()); }
+
+// The store refuses connections, or some of its calls never return.
+Task<void> Operator::break_store() {
+  begin(kStoreOutage, {});
+  if (random_.below(2) == 0) {
+    cluster_.bucket.faults.down = true;
+  } else {
+    cluster_.bucket.faults.slow = sim::kAlways / 2;
+    cluster_.bucket.faults.slow_max = kLong;
+  }
+  co_await let_last();
+  cluster_.bucket.faults = {};
+}
+
+}  // namespace narad::simtest::swarm

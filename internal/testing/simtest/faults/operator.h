@@ -1,0 +1,76 @@
+#pragma once
+// Operator carries out the timed lines of a plan of "swarm", one after another: planned work, and
+// faults. It runs on the clients' machine, and records each as an Incident.
+#include <functional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "internal/testing/simtest/workloads/client.h"
+
+namespace narad::simtest::swarm {
+
+class Operator {
+ public:
+  struct Action {
+    std::string_view name;
+    bool is_planned;
+    bool needs_peers;
+    // Whether the manual lets it last while work goes on. The plan then names it "lasting:NAME".
+    bool is_tolerated;
+    Task<void> (Operator::*run)();
+  };
+  static std::span<const Action> actions();
+
+  explicit Operator(Cluster& cluster) : cluster_(cluster), client_(cluster, "operator") {}
+
+  // Waits until the founders are ready, at the feature level that they support.
+  Task<void> await_founders();
+  // Carries out the lines whose time has come, counted from this call.
+  Task<void> follow_plan();
+  // Injects the plan's lasting fault, if it has one, and heals it once `is_over` holds.
+  Task<void> make_fault_last(std::function<bool()> is_over);
+  Task<void> restart_at_end();
+  Task<void> stop_all();
+  // Fails the run unless `done` holds within that time.
+  Task<void> await(std::string what, Time limit, std::function<bool()> done);
+
+ private:
+  Task<void> carry_out(const Action& action, const sim::Fault& line);
+  void begin(Cause cause, std::set<int> nodes);
+  Task<void> let_last();
+  Task<void> await_ready(std::vector<int> nodes);
+  Task<void> stop(std::vector<int> nodes);
+  Task<void> await_in_sync();
+  Task<void> crash(std::vector<int> nodes, sim::Machine::Kill how);
+  Task<void> fill(std::vector<int> nodes);
+  int other() const;
+
+  Task<void> restart();
+  Task<void> restart_all();
+  Task<void> join();
+  Task<void> leave();
+  Task<void> kill();
+  Task<void> cut_power();
+  Task<void> cut_all_power();
+  Task<void> pause();
+  Task<void> isolate();
+  Task<void> break_link();
+  Task<void> reset_connections();
+  Task<void> stall_disk();
+  Task<void> fill_disk();
+  Task<void> fill_all_disks();
+  Task<void> break_store();
+
+  Cluster& cluster_;
+  Client client_;
+  // Of the line that is being carried out:
+  int node_ = 0;
+  sim::Rng random_{0};
+  std::function<bool()> is_over_;  // empty unless the fault lasts
+  std::optional<std::size_t> incident_;
+};
+
+}  // namespace narad::simtest::swarm

@@ -1,0 +1,95 @@
+// Family: an operator's changes to messages.
+#include <utility>
+
+#include "internal/testing/simtest/workloads/family.h"
+#include "pkg/json/text.h"
+
+namespace narad::simtest::swarm {
+
+using namespace std::chrono_literals;
+
+Task<void> Family::remove(Queue& queue) {
+  Job* job = pick(queue, [&](const Job& each) { return queue.is_steady(each); });
+  if (job != nullptr)
+    queue.deleted(
+        *job, co_await client_.insist({"DELETE", cat(path(queue), "/messages/", job->content.id)}));
+}
+
+Task<void> Family::reschedule_job(Queue& queue, Job& job, Time delay) {
+  const bool force = chance(50);
+  const Members body{{"delay_ms", cat(delay / 1ms)}, {"force", force ? "true" : "false"}};
+  const Request request{"POST", cat(path(queue), "/messages/", job.content.id, "/reschedule"),
+                        to_json(body)};
+  queue.rescheduled(job, delay, force, co_await client_.insist(request));
+}
+
+Task<void> Family::reschedule(Queue& queue) {
+  Job* job = pick(queue, [&](const Job& each) { return queue.is_steady(each); });
+  const Time delay = uses("reminders", 20) ? kLong : one_of<Time>({0s, 0s, 2s, 6s});
+  if (job != nullptr) co_await reschedule_job(queue, *job, delay);
+}
+
+// A purge need not take the copies and dead letters that are on their way.
+Task<void> Family::purge(Queue& queue) {
+  if (&queue != top_ || queue.dead_letters() != nullptr)
+    co_await come_to_rest(queue.source() != nullptr ? *queue.source() : queue);
+  const bool through_sqs = uses("sqs", 50);
+  const Request request =
+      through_sqs ? sqs(queue, "PurgeQueue") : Request{"POST", path(queue) + "/purge"};
+  const Reply reply = co_await client_.insist(request);
+  if (reply.status != 200)
+    co_await client_.give_up(cat("a purge of ", queue.name(), " gets ", reply.text));
+  if (through_sqs) recent_.clear();  // it forgets the deduplication ids
+  queue.purged(reply);
+}
+
+Task<void> Family::redrive(Queue& queue) {
+  Queue* dead = queue.source() != nullptr ? &queue : queue.dead_letters();
+  if (dead == nullptr) co_return;
+  co_await come_to_rest(*dead->source());
+  co_await come_to_rest(*dead);
+  const Job* one = pick(*dead, [](const Job&) { return true; });
+  if (one == nullptr) co_return;
+  const std::uint64_t kind = random_.below(5), doubts = dead->doubts();
+  const bool by_id = kind == 0, by_key = kind == 1 && !one->content.key.empty();
+  const bool is_slow = kind == 2 && dead->open().size() < 30, cancels = is_slow && chance(40);
+  Members wish;
+  if (by_id) wish["ids"] = cat('[', json::quote(one->content.id), ']');
+  if (by_key) wish["filter"] = cat(R"({"key":)", json::quote(one->content.key), '}');
+  if (is_slow) wish["rate"] = "5";
+  std::vector<std::size_t> chosen;
+  for (const Job* job : dead->open()) {
+    if ((!by_id || job == one) && (!by_key || job->content.key == one->content.key))
+      chosen.push_back(job->content.number);
+  }
+  const Reply causes = co_await client_.insist({"GET", path(*dead) + "/causes"});
+  if (causes.status != 200) dead->fail(kTrueResponse, "its causes are " + causes.text);
+
+  const std::string redrives = path(*dead) + "/redrives";
+  const Reply started = co_await client_.insist({"POST", redrives, to_json(wish)});
+  if (started.status != 202 && !started.unsure)
+    co_await client_.give_up("a redrive gets " + started.text);
+  const std::string own = cat(redrives, '/', started.body["id"].number());
+  if (cancels && !started.unsure) (void)co_await client_.insist({"DELETE", own});
+  // A cancelled redrive finishes its step, and an unanswered one may have yet to appear in the
+  // list.
+  if (cancels || started.unsure) co_await client_.sleep(3s);
+  Json state;
+  for (Patience patience(cluster_, kSettlingTime);;) {
+    const Reply reply = co_await client_.insist({"GET", started.unsure ? redrives : own});
+    state = reply.body;
+    if (reply.status == 200 && reply.bytes.find(R"("running")") == std::string::npos) break;
+    if (!co_await patience.again())
+      co_await client_.give_up("no progress: a redrive stays " + reply.text);
+  }
+  const std::vector<Sighting> left = co_await peek(*dead);
+  const Span span{started.span.from, now()};
+  const bool is_whole =
+      state["state"].text() == "done" && state["unavailable_partitions"].items().empty();
+  const std::int64_t moved = dead->redriven(chosen, is_whole, left, span);
+  if (is_whole && state["moved"].number() != moved && dead->doubts() == doubts &&
+      !cluster_.judge.has_failure_in(span))
+    dead->fail(kTrueCounts, cat("a redrive has moved ", moved, ", and reports ", state.raw()));
+}
+
+}  // namespace narad::simtest::swarm

@@ -1,0 +1,27 @@
+#pragma once
+// What a seed of "swarm" can choose for a family of topics. Each choice is a line of the plan, at
+// the time 0, whose node is the family's number.
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "pkg/sim/rng.h"
+
+namespace narad::simtest::swarm {
+
+// A line "set:NAME" lets the family draw that topic setting, at creation and in edits.
+struct SettingChoice {
+  std::string_view name;
+  std::vector<std::string_view> values;  // as JSON; empty if a link between topics sets it
+  bool only_at_top = false;              // a child that is full would hold back its copies
+};
+std::span<const SettingChoice> setting_choices();
+
+// A line "use:NAME" lets the family's operations use that feature.
+struct FeatureChoice {
+  std::string_view name;
+  sim::Ppm odds;
+};
+std::span<const FeatureChoice> feature_choices();
+
+}  // namespace narad::simtest::swarm

@@ -1,0 +1,183 @@
+// Family: the table of operations, and the phases of a run.
+#include "internal/testing/simtest/workloads/family.h"
+
+#include <algorithm>
+
+#include "internal/testing/simtest/workloads/choices.h"
+#include "pkg/json/text.h"
+
+namespace narad::simtest::swarm {
+
+using namespace std::chrono_literals;
+
+std::span<const Family::Operation> Family::operations() {
+  static const std::vector<Operation> kOperations{
+      {"produce",
+       70,
+       &Family::produce,
+       {"POST /produce", "POST /produce/batch", "POST /produce:batch"},
+       true},
+      {"consume", 120, &Family::consume, {"GET /consume", "POST /consume"}, true},
+      {"settle", 220, &Family::settle, {"POST /ack"}, true},
+      {"settle_batch", 20, &Family::settle_batch, {"POST /ack:batch"}},
+      {"crowd", 20, &Family::crowd, {}},
+      {"long_poll", 30, &Family::long_poll, {}},
+      {"old_handle", 20, &Family::use_old_handle, {}},
+      {"abandon", 10, &Family::abandon, {}},
+      {"idle", 3, &Family::idle, {}},
+      {"repeat", 10, &Family::repeat, {}},
+      {"fill", 5, &Family::fill, {}},
+      {"delete", 20, &Family::remove, {"DELETE /messages/{id}"}},
+      {"reschedule", 40, &Family::reschedule, {"POST /messages/{id}/reschedule"}},
+      {"purge", 5, &Family::purge, {"POST /purge"}},
+      {"redrive",
+       20,
+       &Family::redrive,
+       {"POST /redrives", "GET /redrives", "GET /redrives/{id}", "DELETE /redrives/{id}",
+        "GET /causes"}},
+      {"audit", 15, &Family::audit, {"GET /messages"}},
+      {"counts", 15, &Family::counts, {"GET ", "GET /consumers"}},
+      {"keys", 10, &Family::keys, {"GET /keys"}},
+      {"look_up", 10, &Family::look_up, {"GET /messages/{id}"}},
+      {"replay", 10, &Family::replay, {}},
+      {"edit", 25, &Family::edit, {"PATCH "}},
+      {"grow", 4, &Family::grow, {}},
+      {"move", 20, &Family::move, {}},
+      {"relink",
+       3,
+       &Family::relink,
+       {"POST /children", "GET /children", "DELETE /children/{child}"}},
+      {"recreate", 2, &Family::recreate, {"DELETE ", "GET /schema"}},
+  };
+  return kOperations;
+}
+
+Family::Family(Cluster& cluster, int number, const Phase& phase)
+    : cluster_(cluster),
+      name_(cat('t', number)),
+      phase_(phase),
+      client_(cluster, name_),
+      random_(cluster.sim.stream("family", static_cast<std::uint64_t>(number))),
+      last_number_(static_cast<std::size_t>(number) * 1'000'000) {
+  for (const sim::Fault& line : cluster.plan.faults) {
+    if (line.at_ms == 0 && line.node == number) choices_.insert(line.kind);
+  }
+}
+
+bool Family::uses(std::string_view feature, unsigned percent) {
+  if (!has(feature) || !chance(percent)) return false;
+  if (current_ != nullptr && current_->settings().partitions == 1)
+    cluster_.judge.meet(current_->name(), cat("use:", feature));
+  return true;
+}
+
+Job* Family::pick(Queue& queue, const std::function<bool(const Job&)>& test) {
+  std::vector<Job*> jobs = queue.open();
+  std::erase_if(jobs, [&](const Job* job) { return !test(*job); });
+  return jobs.empty() ? nullptr : one_of(jobs);
+}
+
+Request Family::sqs(const Queue& queue, std::string action, Members members) {
+  members["QueueUrl"] = json::quote("http://sqs/000000000000/" + queue.name());
+  return {"SQS", std::move(action), to_json(members)};
+}
+
+Task<void> Family::step(bool only_basic) {
+  std::vector<const Operation*> menu;
+  for (const Operation& operation : operations()) {
+    if (operation.is_basic || (!only_basic && choices_.contains(cat("do:", operation.name))))
+      menu.insert(menu.end(), operation.weight, &operation);
+  }
+  std::vector<Queue*> targets;
+  for (Queue& queue : queues_)
+    targets.insert(targets.end(), queue.source() != nullptr ? 1 : 5, &queue);
+  const Operation* operation = one_of(menu);
+  Queue& queue = *one_of(targets);
+  current_ = &queue;
+  cluster_.judge.reach.hit(cat("operation: ", operation->name));
+  if (queue.settings().partitions == 1) {
+    cluster_.judge.meet(queue.name(), cat("do:", operation->name));
+    for (const SettingChoice& setting : setting_choices()) {
+      const std::string kind = cat("set:", setting.name),
+                        value = reported_[&queue][setting.name].raw();
+      if (choices_.contains(kind) && std::ranges::count(setting.values, value) > 0 &&
+          value != "false")
+        cluster_.judge.meet(queue.name(), kind);
+    }
+  }
+  co_await (this->*operation->run)(queue);
+  co_await client_.sleep(1ms * random_.below(chance(80) ? 100 : 600));
+}
+
+Task<void> Family::finish(Phase phase) {
+  finished_ = phase;
+  while (phase_ == phase) co_await client_.sleep(100ms);
+}
+
+Task<void> Family::run() {
+  co_await create_topics();
+  const Time end = now() + 1s * cluster_.plan.option("seconds", 40);
+  while (now() < end) {
+    if (has("child") && child_ == nullptr && now() >= child_due_) co_await create_child();
+    co_await step(false);
+  }
+  co_await finish(Phase::traffic);
+  const bool has_default_copies = !choices_.contains("set:replication_factor") &&
+                                  !choices_.contains("set:min_in_sync") && !has("replica_child");
+  if (phase_ == Phase::lasting_fault) {
+    for (const Time until = now() + 10s; has_default_copies && now() < until;) co_await step(true);
+    if (has_default_copies) {
+      co_await drain();
+      cluster_.judge.reach.hit("seen: a drain beside a lasting fault");
+    }
+    co_await finish(Phase::lasting_fault);
+  }
+  co_await drain();
+  co_await finish(Phase::healed);
+  for (Queue& queue : queues_) co_await counts(queue);
+  for (Queue& queue : queues_) co_await audit(queue);
+  finished_ = Phase::restarted;
+}
+
+// A topic comes before its dead-letter topic.
+Task<void> Family::drain() {
+  drains_ = true;
+  for (const bool dead_letters : {false, true}) {
+    for (Queue& queue : queues_) {
+      if ((queue.source() != nullptr) == dead_letters) co_await drain(queue);
+    }
+  }
+}
+
+Task<void> Family::drain(Queue& queue) {
+  current_ = &queue;
+  co_await counts(queue);
+  co_await come_to_rest(queue);
+  for (int round = 0; !queue.open().empty(); ++round) {
+    if (round == 300)
+      co_await client_.give_up(cat("no progress: ", queue.name(), " does not drain"));
+    // A deep backlog would take too long under small limits.
+    if (round == 20) {
+      Members patch{{"max_in_flight_per_partition", "1024"}};
+      if (queue.settings().fair) patch["max_in_flight_per_key"] = patch["max_rate_per_key"] = "0";
+      co_await change(queue, std::move(patch));
+    }
+    std::vector<Job*> leased = queue.open();
+    std::erase_if(leased, [](const Job* job) { return !job->lease; });
+    co_await settle_many(queue, std::move(leased), {"ack"});
+    for (Job* job : queue.open()) {
+      if (job->lease || job->due.to < now() + 10s) continue;
+      if (job->may_vanish) queue.give_up(*job);
+      if (queue.is_steady(*job)) co_await reschedule_job(queue, *job, 0s);
+    }
+    if (queue.deliverable().empty()) {
+      co_await client_.sleep(500ms);
+      co_await audit(queue);
+    }
+    co_await consume(queue);
+  }
+  co_await audit(queue);
+  co_await counts(queue);
+}
+
+}  // namespace narad::simtest::swarm

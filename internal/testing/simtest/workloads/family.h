@@ -1,0 +1,160 @@
+#pragma once
+// A Family is a topic, perhaps its child, and their dead-letter topics, with one client that draws
+// operations on them. The operations only send requests, and tell the model (checks/queue.h) the
+// responses. One operation runs at a time, but the requests within one may overlap.
+#include <deque>
+#include <functional>
+#include <map>
+#include <set>
+#include <span>
+#include <string>
+#include <vector>
+
+#include "internal/testing/simtest/checks/queue.h"
+#include "internal/testing/simtest/workloads/client.h"
+#include "pkg/base/text.h"
+
+namespace narad::simtest::swarm {
+
+// The phase of a run, which the operator sets.
+enum class Phase : std::uint8_t {
+  traffic,
+  lasting_fault,  // the families that tolerate it work on, and then drain
+  healed,         // all families drain
+  restarted       // they compare their topics once more
+};
+
+class Family {
+ public:
+  // A line "do:NAME" of the plan gives the family that operation.
+  struct Operation {
+    std::string_view name;
+    std::uint32_t weight;
+    Task<void> (Family::*run)(Queue&);
+    std::vector<std::string_view> routes;  // below /v1/topics/{topic}
+    bool is_basic = false;                 // every family has it, and it needs no particular node
+  };
+  static std::span<const Operation> operations();
+
+  Family(Cluster& cluster, int number, const Phase& phase);
+  Task<void> run();
+  // The phase whose work the family has finished.
+  std::optional<Phase> finished() const { return finished_; }
+  const std::deque<Queue>& queues() const { return queues_; }
+
+ private:
+  struct Poll {
+    Time wait{0};
+    std::optional<Time> visibility;
+    std::int64_t most = 1;
+  };
+  struct Received {
+    Reply reply;
+    std::vector<Sighting> messages;
+  };
+
+  // family.cpp
+  bool has(std::string_view feature) const { return choices_.contains(cat("use:", feature)); }
+  bool chance(unsigned percent) { return random_.below(100) < percent; }
+  bool uses(std::string_view feature, unsigned percent);
+  template <class T>
+  T one_of(const std::vector<T>& values) {
+    return values[random_.below(values.size())];
+  }
+  Job* pick(Queue& queue, const std::function<bool(const Job&)>& test);
+  Time now() const { return cluster_.sim.now(); }
+  static std::string path(const Queue& queue) { return "/v1/topics/" + queue.name(); }
+  static Request sqs(const Queue& queue, std::string action, Members members = {});
+  Queue& top() { return *top_; }
+  Task<void> step(bool only_basic);
+  Task<void> finish(Phase phase);
+  Task<void> drain();
+  Task<void> drain(Queue& queue);
+
+  // topics.cpp
+  Members draw_settings(const std::string& name, unsigned percent);
+  Task<Queue*> create(std::string name, Members fixed);
+  Task<void> change(Queue& queue, Members patch);
+  Task<void> await_topic(Queue& queue);
+  Task<void> recreate(Queue&);
+  Task<void> create_topics();
+  Task<void> create_child();
+  Task<void> relink(Queue&);
+  Task<void> edit(Queue& queue);
+  Task<void> grow(Queue& queue);
+  Task<void> move(Queue& queue);
+
+  // producers.cpp
+  Content draw_content(bool through_sqs);
+  Request produce_request(const std::vector<Content>& contents, bool through_sqs);
+  Task<bool> send();
+  Task<void> produce(Queue&);
+  Task<void> repeat(Queue&);
+  Task<void> fill(Queue&);
+
+  // workers.cpp
+  static Sighting sighting_of(const Json& message);
+  Task<Received> request_messages(Queue& queue, Poll poll);
+  Task<void> take(Queue& queue, const Received& received);
+  Task<bool> receive(Queue& queue, Poll poll);
+  Task<Reply> send_settlement(Queue& queue, Lease lease, Settlement how);
+  Settlement draw_settlement(const Queue& queue, const Lease& lease);
+  Task<void> settle_many(Queue& queue, std::vector<Job*> jobs, Settlement how);
+  Task<void> make_deliverable(Queue& queue);
+  Task<void> consume(Queue& queue);
+  Task<void> settle(Queue& queue);
+  Task<void> settle_batch(Queue& queue);
+  Task<void> crowd(Queue& queue);
+  Task<void> long_poll(Queue& queue);
+  Task<void> use_old_handle(Queue& queue);
+  Task<void> abandon(Queue& queue);
+  Task<void> idle(Queue& queue);
+
+  // changes.cpp
+  Task<void> remove(Queue& queue);
+  Task<void> reschedule(Queue& queue);
+  Task<void> reschedule_job(Queue& queue, Job& job, Time delay);
+  Task<void> purge(Queue& queue);
+  Task<void> redrive(Queue& queue);
+
+  // readers.cpp
+  Task<std::vector<Sighting>> peek(Queue& queue);
+  Task<std::vector<Queue::Difference>> find_differences(Queue& queue);
+  Task<void> audit(Queue& queue);
+  Task<void> come_to_rest(Queue& queue);
+  // Audits the topic, and returns whether the model had all of it right since `doubts` was read.
+  Task<bool> was_certain(Queue& queue, std::uint64_t doubts);
+  bool knows_all(const Queue& queue);
+  Task<std::optional<Counts>> read_counts(Queue& queue, std::uint64_t source);
+  Task<void> counts(Queue& queue);
+  Task<void> keys(Queue& queue);
+  Task<void> look_up(Queue& queue);
+  Task<void> replay(Queue& queue);
+
+  Cluster& cluster_;
+  const std::string name_;
+  const Phase& phase_;
+  Client client_;
+  sim::Rng random_;
+  std::set<std::string> choices_;
+  std::optional<Phase> finished_;
+  bool drains_ = false;
+
+  std::deque<Queue> queues_;
+  Queue *top_ = nullptr, *child_ = nullptr;
+  std::map<const Queue*, Json> reported_;  // the topic, as the broker has last described it
+  struct Audit {
+    Time at{0};
+    std::uint64_t doubts = 0;
+  };
+  std::map<const Queue*, Audit> audits_;
+  const Queue* current_ = nullptr;  // that the running operation acts on
+  Time child_due_{0};
+
+  std::size_t last_number_;
+  std::size_t large_bytes_left_ = 3U << 20U, reminders_left_ = 20;
+  std::vector<std::pair<Time, Content>> recent_;  // accepted within the deduplication window
+  std::optional<Received> polled_;
+};
+
+}  // namespace narad::simtest::swarm

@@ -1,0 +1,229 @@
+// Family: creating, changing, linking and moving topics.
+#include <algorithm>
+#include <utility>
+
+#include "internal/testing/simtest/workloads/choices.h"
+#include "internal/testing/simtest/workloads/family.h"
+#include "pkg/json/text.h"
+
+namespace narad::simtest::swarm {
+
+using namespace std::chrono_literals;
+
+namespace {
+
+constexpr std::string_view kDeadSuffix = "-dead";
+
+// Returns the members of a topic that all nodes must come to report alike.
+std::string settings_text(const Json& topic) {
+  std::string text;
+  const auto add = [&](std::string_view name) {
+    if (topic[name]) text += cat(name, '=', topic[name].raw(), ' ');
+  };
+  for (const char* name : {"id", "partitions", "parent", "fanout_delay_ms"}) add(name);
+  for (const SettingChoice& setting : setting_choices()) {
+    if (setting.name != "min_in_sync") add(setting.name);  // it follows a change of the copies
+  }
+  return text;
+}
+
+Settings settings_of(const Json& topic) {
+  const auto time = [&](std::string_view name) { return Time(1ms * topic[name].number()); };
+  Settings settings{
+      .partitions = topic["partitions"].number(),
+      .in_flight_max = topic["max_in_flight_per_partition"].number(),
+      .acked_ahead_max = topic["max_acked_ahead_per_partition"].number(),
+      .key_in_flight_max = topic["max_in_flight_per_key"].number(),
+      .key_rate_max = topic["max_rate_per_key"].real(),
+      .deliveries_max = topic["max_deliveries"].number(),
+      .backlog_max = topic["max_backlog_messages"].number(),
+      .bytes_max = topic["max_size_bytes"].number(),
+      .backoff = time("redelivery_backoff_ms"),
+      .backoff_max = time("redelivery_backoff_max_ms"),
+      .backoff_multiplier = std::max(1.0, topic["redelivery_backoff_multiplier"].real()),
+      .visibility = time("visibility_timeout_ms"),
+      .window = time("deduplication_window_ms"),
+      .child_delay = time("fanout_delay_ms"),
+      .keep_acked = {},
+      .ordered = topic["ordered"].is_true(),
+      .fair = topic["fair"].is_true(),
+      .paused = topic["paused"].is_true(),
+      .fanout_only = topic["fanout_only"].is_true(),
+      .text = cat(settings_text(topic), "min_in_sync=", topic["min_in_sync"].raw())};
+  if (topic["keep_acked_ms"])
+    settings.keep_acked = time("keep_acked_ms") < 0s ? kLong : time("keep_acked_ms");
+  return settings;
+}
+
+}  // namespace
+
+Members Family::draw_settings(const std::string& name, unsigned percent) {
+  Members settings;
+  for (const SettingChoice& setting : setting_choices()) {
+    if (choices_.contains(cat("set:", setting.name)) && !setting.values.empty() &&
+        (name == name_ || !setting.only_at_top) && chance(percent))
+      settings[std::string(setting.name)] = one_of(setting.values);
+  }
+  return settings;
+}
+
+// Only the broker's refusal excludes a combination of settings.
+Task<Queue*> Family::create(std::string name, Members fixed) {
+  Queue* dead_letters = nullptr;
+  if (has("dead_letters") && !name.ends_with(kDeadSuffix)) {
+    dead_letters = co_await create(cat(name, kDeadSuffix), {});
+    fixed["dead_letter_topic"] = json::quote(dead_letters->name());
+    fixed["max_deliveries"] = cat(random_.range(1, 3));
+  }
+  fixed["name"] = json::quote(name);
+  if (!fixed.contains("replica"))
+    fixed["partitions"] = cat(chance(name == name_ ? 50 : 80) ? 1 : random_.range(2, 3));
+  Reply reply;
+  for (unsigned attempt = 0; reply.status != 201 && reply.status != 200; ++attempt) {
+    if (attempt > 20) co_await client_.give_up(cat(name, " cannot be created: ", reply.text));
+    Members settings = fixed;
+    settings.merge(draw_settings(name, 80 - 4 * attempt));
+    reply = co_await client_.insist({"POST", "/v1/topics", to_json(settings)});
+    if (reply.status != 201 && reply.unsure)
+      reply = co_await client_.insist({"GET", "/v1/topics/" + name});
+  }
+  cluster_.judge.forget(name);
+  Queue& queue = queues_.emplace_back(cluster_.judge, name, settings_of(reply.body));
+  reported_[&queue] = reply.body;
+  audits_[&queue] = {now()};
+  if (dead_letters != nullptr) queue.send_dead_letters_to(*dead_letters);
+  co_await await_topic(queue);
+  co_return &queue;
+}
+
+// Waits until every node that serves knows the topic as the client does.
+Task<void> Family::await_topic(Queue& queue) {
+  const std::string expected = settings_text(reported_[&queue]);
+  for (const int node : cluster_.joined()) {
+    for (Patience patience(cluster_, kDeliveryTime); cluster_.member(node).in_rotation;) {
+      const Reply reply = co_await client_.once({"GET", path(queue), {}, node});
+      if (settings_text(reply.body) == expected) break;
+      if (!co_await patience.again())
+        co_await client_.give_up(cat('n', node, " describes ", queue.name(), " as ", reply.text,
+                                     " instead of ", expected));
+    }
+  }
+}
+
+Task<void> Family::change(Queue& queue, Members patch) {
+  const Reply reply = co_await client_.insist({"PATCH", path(queue), to_json(patch)});
+  if (reply.status == 200) reported_[&queue] = reply.body;
+  if (reply.status != 200 && reply.unsure) {
+    co_await client_.sleep(1s);
+    const int node = reply.via;
+    reported_[&queue] = (co_await client_.insist({"GET", path(queue), {}, node})).body;
+  }
+  co_await await_topic(queue);
+  queue.changed(settings_of(reported_[&queue]));
+}
+
+Task<void> Family::create_topics() {
+  Members fixed;
+  if (has("schema")) fixed["schema"] = R"({"type":["string","integer"]})";
+  top_ = co_await create(name_, std::move(fixed));
+  child_due_ = now() + 1s * (has("late_child") ? random_.below(30) : 0);
+}
+
+// No old message may appear in the new topics.
+Task<void> Family::recreate(Queue&) {
+  for (auto queue = queues_.rbegin(); queue != queues_.rend(); ++queue) {
+    const Reply reply = co_await client_.insist({"DELETE", path(*queue)});
+    if (reply.status != 204 && !reply.unsure)
+      queue->fail(kTrueResponse, "a deletion gets " + reply.text);
+  }
+  current_ = top_ = child_ = nullptr;
+  queues_.clear();
+  recent_.clear();
+  co_await create_topics();
+  const Reply schema = co_await client_.insist({"GET", path(top()) + "/schema"});
+  if (has("schema") && schema.status != 200)
+    top().fail(kTrueResponse, "its schema is " + schema.text);
+}
+
+Task<void> Family::create_child() {
+  co_await audit(top());
+  current_ = top_;
+  Members link{{"parent", json::quote(name_)}};
+  const bool from_earliest = uses("from_earliest", 100);
+  if (from_earliest) link["from"] = R"("earliest")";
+  if (uses("delay_child", 100)) {
+    link["fanout_delay_ms"] = "2000";
+  } else if (cluster_.joined().size() > 1 && uses("replica_child", 100)) {
+    link["replica"] = "true";
+  }
+  child_ = co_await create(name_ + "-child", std::move(link));
+  top().attached(*child_, from_earliest);
+}
+
+// The child keeps its messages, and gets no later ones until it is attached again.
+Task<void> Family::relink(Queue&) {
+  if (child_ == nullptr || reported_[child_]["replica"].is_true()) co_return;
+  co_await audit(top());
+  co_await come_to_rest(*child_);
+  const bool attaches = top().child() == nullptr;
+  const Members link{{"child", json::quote(child_->name())},
+                     {"delay_ms", has("delay_child") ? "2000" : "0"}};
+  const Request request = attaches
+                              ? Request{"POST", path(top()) + "/children", to_json(link)}
+                              : Request{"DELETE", cat(path(top()), "/children/", child_->name())};
+  const Reply reply = co_await client_.insist(request);
+  if (reply.status >= 300 && !reply.unsure) co_return;
+  for (Patience patience(cluster_, kDeliveryTime);;) {
+    const Reply children = co_await client_.insist({"GET", path(top()) + "/children"});
+    reported_[child_] = (co_await client_.insist({"GET", path(*child_)})).body;
+    if (children.body["children"].items().empty() != attaches &&
+        reported_[child_]["parent"].text().empty() != attaches)
+      break;
+    if (!co_await patience.again())
+      co_await client_.give_up("a link does not change: " + children.text);
+  }
+  co_await await_topic(*child_);
+  child_->changed(settings_of(reported_[child_]));
+  if (attaches) top().attached(*child_, false);
+  if (!attaches) top().detached();
+}
+
+Task<void> Family::edit(Queue& queue) {
+  Members patch = draw_settings(queue.name(), 30);
+  // The model applies the settings of the time at which it learns that a lease has run out.
+  const auto is_about_failures = [](const auto& member) {
+    return member.first.starts_with("redelivery") || member.first == "max_deliveries";
+  };
+  if (std::ranges::any_of(patch, is_about_failures)) co_await come_to_rest(queue);
+  if (!patch.empty()) co_await change(queue, std::move(patch));
+}
+
+Task<void> Family::grow(Queue& queue) {
+  Members patch{{"partitions", cat(std::min<std::int64_t>(4, queue.settings().partitions + 1))}};
+  co_await change(queue, std::move(patch));
+  if (&queue != top_ || child_ == nullptr || !reported_[child_]["replica"].is_true()) co_return;
+  // A replica has grown with its parent, which every node that serves knows by now.
+  reported_[child_] = (co_await client_.insist({"GET", path(*child_)})).body;
+  child_->changed(settings_of(reported_[child_]));
+}
+
+// The cluster may refuse a move for many reasons, and the clients must not notice one.
+Task<void> Family::move(Queue& queue) {
+  const std::uint64_t partition =
+      random_.below(static_cast<std::uint64_t>(queue.settings().partitions));
+  Members wish{{"topic", json::quote(queue.name())}, {"partition", cat(partition)}};
+  wish["to"] = json::quote(cluster_.machine(one_of(cluster_.joined())).host());
+  if (chance(40)) wish["disk"] = json::quote(one_of(cluster_.disks()));
+  const Reply reply = co_await client_.once({"POST", "/v1/cluster/moves", to_json(wish)});
+  if (reply.status != 202) co_return;
+  cluster_.judge.reach.hit("seen: a move");
+  // After an abort, a decommission leaves the partition alone for five minutes.
+  if (!chance(25) || std::ranges::count(cluster_.plan.faults, "leave", &sim::Fault::kind) > 0)
+    co_return;
+  co_await client_.sleep(1ms * random_.below(600));
+  const Reply aborted = co_await client_.once(
+      {"POST", cat("/v1/cluster/moves/", queue.name(), '/', partition, "/abort")});
+  if (aborted.status == 202) cluster_.judge.reach.hit("seen: an aborted move");
+}
+
+}  // namespace narad::simtest::swarm

@@ -1,0 +1,165 @@
+// The scenario "swarm": the plan that a seed draws, and the phases of a run.
+#include <algorithm>
+#include <deque>
+
+#include "internal/testing/simtest/checks/last_checks.h"
+#include "internal/testing/simtest/faults/operator.h"
+#include "internal/testing/simtest/workloads/choices.h"
+#include "internal/testing/simtest/workloads/family.h"
+#include "internal/testing/simtest/world.h"
+
+namespace narad::simtest {
+namespace swarm {
+namespace {
+
+using namespace std::chrono_literals;
+
+class Run {
+ public:
+  Run(const sim::Plan& plan, bool echo_log) : cluster_(plan, echo_log) {
+    for (int i = 0; i < plan.option("families", 1); ++i)
+      families_.emplace_back(cluster_, i, phase_);
+  }
+  RunResult run(const sim::RunRequest& request);
+
+ private:
+  Task<void> direct();
+  bool have_finished(Phase phase) const {
+    return std::ranges::all_of(families_,
+                               [&](const Family& family) { return family.finished() == phase; });
+  }
+  Task<void> await_families(Phase phase) {
+    return operator_.await("the clients", 20min, [this, phase] { return have_finished(phase); });
+  }
+
+  Cluster cluster_;
+  Operator operator_{cluster_};
+  Client client_{cluster_, "checks"};
+  Phase phase_ = Phase::traffic;
+  std::deque<Family> families_;
+  bool has_ended_ = false;
+};
+
+Task<void> Run::direct() {
+  co_await operator_.await_founders();
+  for (Family& family : families_) cluster_.client_tasks().spawn("family", family.run());
+  co_await operator_.follow_plan();
+  co_await await_families(Phase::traffic);
+  co_await operator_.make_fault_last([this] {
+    phase_ = Phase::lasting_fault;
+    return have_finished(Phase::lasting_fault);
+  });
+  phase_ = Phase::healed;
+  co_await await_families(Phase::healed);
+  std::vector<const Queue*> queues;
+  for (const Family& family : families_) {
+    for (const Queue& queue : family.queues()) queues.push_back(&queue);
+  }
+  co_await check_idle_cluster(cluster_, client_, queues);
+  co_await operator_.restart_at_end();
+  phase_ = Phase::restarted;
+  co_await await_families(Phase::restarted);
+  co_await operator_.stop_all();
+  check_stopped_disks(cluster_);
+  has_ended_ = true;
+}
+
+RunResult Run::run(const sim::RunRequest& request) {
+  cluster_.sim.set_tracing(request.trace_lines);
+  cluster_.sim.set_recording(request.record);
+  cluster_.client_tasks().spawn("run", direct());
+  while (!has_ended_ && cluster_.judge.violation().empty()) {
+    cluster_.sim.run_for(100ms);
+    cluster_.observe();
+  }
+  RunResult result;
+  result.outcome.violation = cluster_.judge.violation();
+  result.options = cat("swarm; it ends at ", show(cluster_.sim.now()));
+  cluster_.power_off();
+  result.outcome.take(cluster_.sim);
+  result.outcome.reach.add(cluster_.judge.reach);
+  return result;
+}
+
+void draw_family(sim::Plan& plan, int family) {
+  sim::Rng random(sim::derive(plan.seed, "family", static_cast<std::uint64_t>(family)));
+  const auto choose = [&](std::string_view prefix, std::string_view name, sim::Ppm odds) {
+    if (random.chance(odds)) plan.faults.push_back({0, cat(prefix, name), family});
+  };
+  for (const SettingChoice& setting : setting_choices()) {
+    if (!setting.values.empty()) choose("set:", setting.name, 280'000);
+  }
+  for (const FeatureChoice& feature : feature_choices()) choose("use:", feature.name, feature.odds);
+  for (const Family::Operation& operation : Family::operations()) {
+    if (!operation.is_basic) choose("do:", operation.name, 600'000);
+  }
+}
+
+// A third of the seeds have only planned work. Half of those with peers end with a lasting fault.
+void draw_actions(sim::Plan& plan, sim::Rng& random) {
+  const bool has_peers = plan.option("nodes", 3) > 1;
+  std::vector<std::string_view> kinds, lasting;
+  for (const Operator::Action& action : Operator::actions()) {
+    if ((action.needs_peers && !has_peers) || (!action.is_planned && plan.seed % 3 == 0)) continue;
+    if (random.below(3) == 0 || action.name == "restart") kinds.push_back(action.name);
+    if (action.is_tolerated && has_peers) lasting.push_back(action.name);
+  }
+  const auto add = [&](std::int64_t at_ms, std::string kind) {
+    const auto node = static_cast<int>(random.below(60));
+    plan.faults.push_back(
+        {at_ms, std::move(kind), node, static_cast<std::int64_t>(random.below(1'000'000))});
+  };
+  const std::int64_t end_ms = plan.option("seconds", 0) * 1000;
+  for (std::int64_t at_ms = 0;
+       (at_ms += static_cast<std::int64_t>(random.range(2'000, 14'000))) < end_ms;)
+    add(at_ms, std::string(kinds[random.below(kinds.size())]));
+  if (!lasting.empty() && random.below(2) == 0)
+    add(end_ms, cat("lasting:", lasting[random.below(lasting.size())]));
+}
+
+}  // namespace
+}  // namespace swarm
+
+RunResult run_swarm(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log) {
+  return swarm::Run(plan, echo_log).run(request);
+}
+
+sim::Plan swarm_plan_of(std::uint64_t seed) {
+  sim::Rng random(sim::derive(seed, "swarm"));
+  constexpr std::int64_t kNodes[] = {1, 3, 3, 3, 3, 3, 4, 5};
+  sim::Plan plan{kSwarmScenario, seed, {{"families", 4}, {"seconds", 40}}, {}};
+  plan.options["nodes"] = kNodes[random.below(std::size(kNodes))];
+  plan.options["disks"] = random.below(3) == 0 ? 2 : 1;
+  plan.options["knobs"] = random.below(4) == 0 ? 0 : 1;
+  plan.options["old_members"] =
+      random.below(6) == 0 ? static_cast<std::int64_t>(random.range(1, 3)) : 0;
+  for (int family = 0; family < plan.option("families", 0); ++family)
+    swarm::draw_family(plan, family);
+  swarm::draw_actions(plan, random);
+  return plan;
+}
+
+std::vector<std::string> swarm_marks() {
+  std::vector<std::string> marks{"seen: a dead letter", "seen: a redriven message",
+                                 "seen: a woken poll", "seen: a move",
+                                 "seen: a drain beside a lasting fault"};
+  for (const swarm::Family::Operation& operation : swarm::Family::operations())
+    marks.push_back(cat("operation: ", operation.name));
+  return marks;
+}
+
+std::vector<std::string> swarm_unmet_pairs(const sim::Reach& reach) {
+  std::vector<std::string> features;
+  for (const swarm::SettingChoice& setting : swarm::setting_choices()) {
+    if (!setting.values.empty()) features.push_back(cat("set:", setting.name));
+  }
+  for (const swarm::Family::Operation& operation : swarm::Family::operations())
+    features.push_back(cat("do:", operation.name));
+  for (const swarm::Operator::Action& action : swarm::Operator::actions())
+    features.emplace_back(action.name);
+  for (const swarm::FeatureChoice& feature : swarm::feature_choices())
+    features.push_back(cat("use:", feature.name));
+  return swarm::unmet_pairs(reach, std::move(features));
+}
+
+}  // namespace narad::simtest
