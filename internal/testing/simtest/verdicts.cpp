@@ -79,6 +79,7 @@ class VerdictWorld final : public LightWorld {
   void promote_staged();
   void promote_replica(sim::Machine& follower);
   void replace_replica(const sim::Machine& leaver);
+  bool goes_on_without(const sim::Machine& leaver);
   void take_away(sim::Machine& machine, bool isolates);
   void restore(const std::vector<std::unique_ptr<sim::SimFs>>& images);
   void lose_oldest_segment();
@@ -297,6 +298,16 @@ void VerdictWorld::replace_replica(const sim::Machine& leaver) {
   });
 }
 
+// If a restarted follower has taken over, it must wait for the replica that is away.
+bool VerdictWorld::goes_on_without(const sim::Machine& leaver) {
+  const auto is_awaited = [&] {
+    return std::ranges::count(row().in_sync, leaver.host(), &PartitionReplica::node) > 0;
+  };
+  const Nanos given_up = sim_.now() + 20s;
+  wait_for("time", [&] { return !is_awaited() || sim_.now() > given_up; });
+  return !is_awaited();
+}
+
 void VerdictWorld::take_away(sim::Machine& machine, bool isolates) {
   away_.insert(machine.id());
   if (isolates) net_.partition({machine.id()});
@@ -417,13 +428,7 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
     inject("kill9", owner(), 1s);
   }
   if (aborts) abort_move();
-  // If a restarted follower has taken over, it must wait for the replica that is away.
-  const auto is_awaited = [&] {
-    return std::ranges::count(row().in_sync, leaver->host(), &PartitionReplica::node) > 0;
-  };
-  const Nanos given_up = sim_.now() + 20s;
-  if (restores) wait_for("time", [&] { return !is_awaited() || sim_.now() > given_up; });
-  if (!restores || !is_awaited()) {
+  if (!restores || goes_on_without(*leaver)) {
     if (row().replicated() && fault.kind != "return") replace_replica(*leaver);
     free_past_the_copies();
   }

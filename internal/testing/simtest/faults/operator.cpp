@@ -38,7 +38,7 @@ std::span<const Operator::Action> Operator::actions() {
 }
 
 Task<void> Operator::await(std::string what, Time limit, std::function<bool()> done) {
-  for (const Time end = cluster_.sim.now() + limit; !done(); co_await client_.sleep(100ms)) {
+  for (const Time end = cluster_.sim.now() + limit; !done(); co_await client_.wait(100ms)) {
     if (cluster_.sim.now() > end)
       co_await client_.give_up("no progress: the operator waits for " + what);
   }
@@ -55,7 +55,7 @@ Task<void> Operator::await_ready(std::vector<int> nodes) {
 }
 
 Task<void> Operator::await_in_sync() {
-  co_await client_.sleep(1s);
+  co_await client_.wait(1s);
   co_await await("replicas in sync", 90s, [this] { return cluster_.is_in_sync(); });
 }
 
@@ -66,7 +66,7 @@ Task<void> Operator::await_founders() {
            cluster_.newest()->feature_level >= cluster_.member(0).feature_level &&
            cluster_.newest()->members.size() == cluster_.joined().size();
   });
-  co_await client_.sleep(1s);
+  co_await client_.wait(1s);
 }
 
 Task<void> Operator::follow_plan() {
@@ -74,8 +74,8 @@ Task<void> Operator::follow_plan() {
   for (const sim::Fault& line : cluster_.plan.faults) {
     const auto action = std::ranges::find(actions(), line.kind, &Action::name);
     if (action == actions().end()) continue;
-    co_await client_.sleep(began + 1ms * line.at_ms - cluster_.sim.now());
-    while (cluster_.awaited_until > cluster_.sim.now()) co_await client_.sleep(100ms);
+    co_await client_.wait(began + 1ms * line.at_ms - cluster_.sim.now());
+    while (cluster_.awaited_until > cluster_.sim.now()) co_await client_.wait(100ms);
     if (action->is_planned) co_await await_in_sync();
     co_await carry_out(*action, line);
   }
@@ -116,12 +116,12 @@ void Operator::begin(Cause cause, std::set<int> nodes) {
 // During a lasting fault, the load balancer avoids a node that has failed by itself.
 Task<void> Operator::let_last() {
   if (!is_over_)
-    co_return co_await client_.sleep(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 10'000));
+    co_return co_await client_.wait(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 10'000));
   const bool was_in_rotation = cluster_.member(node_).in_rotation;
   if (cluster_.judge.incidents[*incident_].nodes.size() == 1)
     cluster_.member(node_).in_rotation = false;
   cluster_.tolerate();
-  while (!is_over_()) co_await client_.sleep(100ms);
+  while (!is_over_()) co_await client_.wait(100ms);
   cluster_.member(node_).in_rotation = was_in_rotation;
   cluster_.interrupt();
 }
@@ -140,7 +140,7 @@ Task<void> Operator::stop(std::vector<int> nodes) {
   for (; !nodes.empty(); nodes.erase(nodes.begin())) {
     std::swap(nodes.front(), nodes[random_.below(nodes.size())]);
     cluster_.stop(nodes.front());
-    if (nodes.size() > 1 && gap > 0s) co_await client_.sleep(gap);
+    if (nodes.size() > 1 && gap > 0s) co_await client_.wait(gap);
   }
   co_await await("a stop", 1min, [this] {
     return std::ranges::none_of(cluster_.joined(),
@@ -202,7 +202,7 @@ Task<void> Operator::leave() {
 Task<void> Operator::crash(std::vector<int> nodes, Kill how) {
   begin(how == Kill::power_cut ? kPowerCut : kCrash, {nodes.begin(), nodes.end()});
   for (const int node : nodes) cluster_.machine(node).kill_soon(how);
-  co_await client_.sleep(1ms);
+  co_await client_.wait(1ms);
   co_await let_last();
   for (const int node : nodes) cluster_.start(node, 1ms * random_.below(1'000));
   co_await await_ready(nodes);
@@ -245,7 +245,7 @@ Task<void> Operator::reset_connections() {
   begin(kSilence, {node_, other()});
   for (std::uint64_t left = random_.range(1, 10); left > 0; --left) {
     cluster_.net.reset_connections(node_, other());
-    co_await client_.sleep(1ms * random_.below(300));
+    co_await client_.wait(1ms * random_.below(300));
   }
 }
 
@@ -259,7 +259,7 @@ Task<void> Operator::stall_disk() {
   const std::size_t reset = cluster_.begin_incident(kPowerCut, {node_});
   machine.kill_soon(Kill::power_cut);
   cluster_.start(node_, 1s);
-  co_await client_.sleep(1s);
+  co_await client_.wait(1s);
   const std::vector<int> nodes{node_};
   co_await await_ready(nodes);
   cluster_.end_incident(reset);
@@ -280,7 +280,7 @@ Task<void> Operator::fill(std::vector<int> nodes) {
     if (random_.below(2) == 0) co_await stop(one);
     cluster_.machine(node_).kill_soon(Kill::process_exit);
     cluster_.start(node_, 1s);
-    co_await client_.sleep(1s);
+    co_await client_.wait(1s);
     co_await let_last();
   }
   for (const int node : nodes) {
@@ -288,7 +288,7 @@ Task<void> Operator::fill(std::vector<int> nodes) {
     NARAD_ASSERT(cluster_.machine(node).disk().sync_dir("/"));
   }
   co_await await_ready(nodes);
-  co_await client_.sleep(kRefillTime);
+  co_await client_.wait(kRefillTime);
 }
 
 Task<void> Operator::fill_disk() { return fill({node_}); }

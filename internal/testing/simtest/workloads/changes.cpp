@@ -73,7 +73,7 @@ Task<void> Family::redrive(Queue& queue) {
   if (cancels && !started.unsure) (void)co_await client_.insist({"DELETE", own});
   // A cancelled redrive finishes its step, and an unanswered one may have yet to appear in the
   // list.
-  if (cancels || started.unsure) co_await client_.sleep(3s);
+  if (cancels || started.unsure) co_await client_.wait(3s);
   Json state;
   for (Patience patience(cluster_, kSettlingTime);;) {
     const Reply reply = co_await client_.insist({"GET", started.unsure ? redrives : own});

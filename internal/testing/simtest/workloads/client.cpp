@@ -80,7 +80,7 @@ Client::Client(Cluster& cluster, std::string name)
 Task<void> Client::await_loss_of(int node) {
   const int boots = cluster_.machine(node).boots();
   do {
-    co_await sleep(1s);
+    co_await wait(1s);
   } while (cluster_.member(node).in_rotation && cluster_.machine(node).boots() == boots);
 }
 
@@ -145,13 +145,13 @@ Task<Reply> Client::insist(Request request) {
   }
 }
 
-Task<void> Client::sleep(Time length) {
+Task<void> Client::wait(Time length) {
   co_await sleep_for(cluster_.client_env(), std::max(length, Time(0)));
 }
 
 Task<void> Client::give_up(std::string why) {
   cluster_.judge.fail(why);
-  for (;;) co_await sleep(kLong);
+  for (;;) co_await wait(kLong);
 }
 
 }  // namespace narad::simtest::swarm

@@ -79,7 +79,7 @@ class Client {
   Task<Reply> once(Request request);
   // Repeats the request until its response is final.
   Task<Reply> insist(Request request);
-  Task<void> sleep(Time length);
+  Task<void> wait(Time length);
   // Fails the run, and never returns.
   Task<void> give_up(std::string why);
 

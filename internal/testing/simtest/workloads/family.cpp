@@ -106,12 +106,12 @@ Task<void> Family::step(bool only_basic) {
     }
   }
   co_await (this->*operation->run)(queue);
-  co_await client_.sleep(1ms * random_.below(chance(80) ? 100 : 600));
+  co_await client_.wait(1ms * random_.below(chance(80) ? 100 : 600));
 }
 
 Task<void> Family::finish(Phase phase) {
   finished_ = phase;
-  while (phase_ == phase) co_await client_.sleep(100ms);
+  while (phase_ == phase) co_await client_.wait(100ms);
 }
 
 Task<void> Family::run() {
@@ -171,7 +171,7 @@ Task<void> Family::drain(Queue& queue) {
       if (queue.is_steady(*job)) co_await reschedule_job(queue, *job, 0s);
     }
     if (queue.deliverable().empty()) {
-      co_await client_.sleep(500ms);
+      co_await client_.wait(500ms);
       co_await audit(queue);
     }
     co_await consume(queue);

@@ -119,7 +119,7 @@ Task<void> Family::audit(Queue& queue) {
 
 // Waits until no message is about to arrive, or to become a dead letter.
 Task<void> Family::come_to_rest(Queue& queue) {
-  co_await client_.sleep(queue.rests_at() + 100ms - now());
+  co_await client_.wait(queue.rests_at() + 100ms - now());
   co_await audit(queue);
 }
 

@@ -28,7 +28,7 @@ std::string settings_text(const Json& topic) {
 }
 
 Settings settings_of(const Json& topic) {
-  const auto time = [&](std::string_view name) { return Time(1ms * topic[name].number()); };
+  const auto duration = [&](std::string_view name) { return Time(1ms * topic[name].number()); };
   Settings settings{
       .partitions = topic["partitions"].number(),
       .in_flight_max = topic["max_in_flight_per_partition"].number(),
@@ -38,12 +38,12 @@ Settings settings_of(const Json& topic) {
       .deliveries_max = topic["max_deliveries"].number(),
       .backlog_max = topic["max_backlog_messages"].number(),
       .bytes_max = topic["max_size_bytes"].number(),
-      .backoff = time("redelivery_backoff_ms"),
-      .backoff_max = time("redelivery_backoff_max_ms"),
+      .backoff = duration("redelivery_backoff_ms"),
+      .backoff_max = duration("redelivery_backoff_max_ms"),
       .backoff_multiplier = std::max(1.0, topic["redelivery_backoff_multiplier"].real()),
-      .visibility = time("visibility_timeout_ms"),
-      .window = time("deduplication_window_ms"),
-      .child_delay = time("fanout_delay_ms"),
+      .visibility = duration("visibility_timeout_ms"),
+      .window = duration("deduplication_window_ms"),
+      .child_delay = duration("fanout_delay_ms"),
       .keep_acked = {},
       .ordered = topic["ordered"].is_true(),
       .fair = topic["fair"].is_true(),
@@ -51,7 +51,7 @@ Settings settings_of(const Json& topic) {
       .fanout_only = topic["fanout_only"].is_true(),
       .text = cat(settings_text(topic), "min_in_sync=", topic["min_in_sync"].raw())};
   if (topic["keep_acked_ms"])
-    settings.keep_acked = time("keep_acked_ms") < 0s ? kLong : time("keep_acked_ms");
+    settings.keep_acked = duration("keep_acked_ms") < 0s ? kLong : duration("keep_acked_ms");
   return settings;
 }
 
@@ -114,7 +114,7 @@ Task<void> Family::change(Queue& queue, Members patch) {
   const Reply reply = co_await client_.insist({"PATCH", path(queue), to_json(patch)});
   if (reply.status == 200) reported_[&queue] = reply.body;
   if (reply.status != 200 && reply.unsure) {
-    co_await client_.sleep(1s);
+    co_await client_.wait(1s);
     const int node = reply.via;
     reported_[&queue] = (co_await client_.insist({"GET", path(queue), {}, node})).body;
   }
@@ -220,7 +220,7 @@ Task<void> Family::move(Queue& queue) {
   // After an abort, a decommission leaves the partition alone for five minutes.
   if (!chance(25) || std::ranges::count(cluster_.plan.faults, "leave", &sim::Fault::kind) > 0)
     co_return;
-  co_await client_.sleep(1ms * random_.below(600));
+  co_await client_.wait(1ms * random_.below(600));
   const Reply aborted = co_await client_.once(
       {"POST", cat("/v1/cluster/moves/", queue.name(), '/', partition, "/abort")});
   if (aborted.status == 202) cluster_.judge.reach.hit("seen: an aborted move");

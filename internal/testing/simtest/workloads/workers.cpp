@@ -131,10 +131,10 @@ Task<void> Family::crowd(Queue& queue) {
 }
 
 Task<void> Family::make_deliverable(Queue& queue) {
-  co_await client_.sleep(400ms);
+  co_await client_.wait(400ms);
   if (choices_.contains("do:move") && chance(40)) {
     co_await move(queue);
-    co_await client_.sleep(1ms * random_.below(1000));
+    co_await client_.wait(1ms * random_.below(1000));
   }
   for (int i = 0; i < 8 && !polled_ && queue.deliverable().empty(); ++i) {
     Job* held = pick(queue, [this](const Job& job) { return job.is_held(now() + kLong / 2); });
@@ -147,7 +147,7 @@ Task<void> Family::make_deliverable(Queue& queue) {
     } else {
       co_await produce(queue);
     }
-    co_await client_.sleep(200ms);
+    co_await client_.wait(200ms);
   }
 }
 
@@ -155,15 +155,15 @@ Task<void> Family::make_deliverable(Queue& queue) {
 Task<void> Family::long_poll(Queue& queue) {
   if (!queue.deliverable().empty() || queue.source() != nullptr) co_return;
   const Time began = now();
-  const auto wait = [](Task<Received> request, std::optional<Received>& result) -> Task<void> {
+  const auto keep = [](Task<Received> request, std::optional<Received>& result) -> Task<void> {
     result = co_await std::move(request);
   };
-  cluster_.client_tasks().spawn("poll", wait(request_messages(queue, {9s, kLong, 3}), polled_));
+  cluster_.client_tasks().spawn("poll", keep(request_messages(queue, {9s, kLong, 3}), polled_));
   co_await make_deliverable(queue);
   const std::vector<Job*> ready = queue.deliverable();
   const Time since = now();
   const std::uint64_t doubts = queue.doubts();
-  while (!polled_) co_await client_.sleep(50ms);
+  while (!polled_) co_await client_.wait(50ms);
   const Received received = *std::exchange(polled_, std::nullopt);
   co_await take(queue, received);
   if (!received.messages.empty()) co_return cluster_.judge.reach.hit("seen: a woken poll");
@@ -209,7 +209,7 @@ Task<void> Family::settle(Queue& queue) {
   const Settlement how = draw_settlement(queue, *job->lease);
   // Some workers finish just as their lease ends.
   if (job->lease->ends.to < now() + 2s && uses("late", 30))
-    co_await client_.sleep(job->lease->ends.to - now() + 1ms * random_.below(20) - 5ms);
+    co_await client_.wait(job->lease->ends.to - now() + 1ms * random_.below(20) - 5ms);
   queue.settled(*job, how, co_await send_settlement(queue, *job->lease, how));
 }
 
@@ -269,7 +269,7 @@ Task<void> Family::abandon(Queue& queue) {
   const Settlement how{"extend", 5s};
   queue.settled(*job, how, co_await send_settlement(queue, *job->lease, how));
   if (choices_.contains("do:move")) co_await move(queue);
-  co_await client_.sleep(5s);
+  co_await client_.wait(5s);
   // Each change of the owner can delay the lease's end by 30 seconds.
   Patience patience(cluster_, 3 * kSettlingTime);
   do {
@@ -284,7 +284,7 @@ Task<void> Family::abandon(Queue& queue) {
 }
 
 Task<void> Family::idle(Queue& queue) {
-  co_await client_.sleep(1s * random_.range(4, chance(80) ? 15 : 90));
+  co_await client_.wait(1s * random_.range(4, chance(80) ? 15 : 90));
   co_await counts(queue);
 }
 
