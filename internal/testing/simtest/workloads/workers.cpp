@@ -227,9 +227,10 @@ Task<void> Family::settle_many(Queue& queue, std::vector<Job*> jobs, Settlement 
   const std::vector<Json> results = batch.body["results"].items();
   if (results.size() != handles.size())
     co_await client_.give_up("a batch of settlements gets " + batch.text);
+  batch.bytes.clear();  // each job gets a copy of the rest
   auto result = results.begin();
   for (Job* job : jobs) {
-    Response response = batch;
+    Reply response = batch;
     response.status = job->lease->sqs ? 0 : static_cast<int>((*result++)["status"].number());
     if (response.status != 204 && response.status != 410) {
       response = co_await send_settlement(queue, *job->lease, how);
