@@ -1,7 +1,6 @@
 #include "internal/testing/simtest/faults/operator.h"
 
 #include <algorithm>
-#include <bit>
 #include <utility>
 
 #include "internal/core/model/feature_level.h"
@@ -13,7 +12,7 @@ using namespace std::chrono_literals;
 using Kill = sim::Machine::Kill;
 
 constexpr const char* kBallastPath = "/ballast";
-// A node refills its reserve within this time.
+// The pause after a full disk, in which a node can refill its reserve.
 constexpr Time kRefillTime = 5s;
 
 std::span<const Operator::Action> Operator::actions() {

@@ -53,10 +53,10 @@ Task<void> Family::redrive(Queue& queue) {
   const std::uint64_t kind = random_.below(5), doubts = dead->doubts();
   const bool by_id = kind == 0, by_key = kind == 1 && !one->content.key.empty();
   const bool is_slow = kind == 2 && dead->open().size() < 30, cancels = is_slow && chance(40);
-  Members wish;
-  if (by_id) wish["ids"] = cat('[', json::quote(one->content.id), ']');
-  if (by_key) wish["filter"] = cat(R"({"key":)", json::quote(one->content.key), '}');
-  if (is_slow) wish["rate"] = "5";
+  Members body;
+  if (by_id) body["ids"] = cat('[', json::quote(one->content.id), ']');
+  if (by_key) body["filter"] = cat(R"({"key":)", json::quote(one->content.key), '}');
+  if (is_slow) body["rate"] = "5";
   std::vector<std::size_t> chosen;
   for (const Job* job : dead->open()) {
     if ((!by_id || job == one) && (!by_key || job->content.key == one->content.key))
@@ -66,7 +66,7 @@ Task<void> Family::redrive(Queue& queue) {
   if (causes.status != 200) dead->fail(kTrueResponse, "its causes are " + causes.text);
 
   const std::string redrives = path(*dead) + "/redrives";
-  const Reply started = co_await client_.insist({"POST", redrives, to_json(wish)});
+  const Reply started = co_await client_.insist({"POST", redrives, to_json(body)});
   if (started.status != 202 && !started.unsure)
     co_await client_.give_up("a redrive gets " + started.text);
   const std::string own = cat(redrives, '/', started.body["id"].number());

@@ -211,10 +211,10 @@ Task<void> Family::grow(Queue& queue) {
 Task<void> Family::move(Queue& queue) {
   const std::uint64_t partition =
       random_.below(static_cast<std::uint64_t>(queue.settings().partitions));
-  Members wish{{"topic", json::quote(queue.name())}, {"partition", cat(partition)}};
-  wish["to"] = json::quote(cluster_.machine(one_of(cluster_.joined())).host());
-  if (chance(40)) wish["disk"] = json::quote(one_of(cluster_.disks()));
-  const Reply reply = co_await client_.once({"POST", "/v1/cluster/moves", to_json(wish)});
+  Members body{{"topic", json::quote(queue.name())}, {"partition", cat(partition)}};
+  body["to"] = json::quote(cluster_.machine(one_of(cluster_.joined())).host());
+  if (chance(40)) body["disk"] = json::quote(one_of(cluster_.disks()));
+  const Reply reply = co_await client_.once({"POST", "/v1/cluster/moves", to_json(body)});
   if (reply.status != 202) co_return;
   cluster_.judge.reach.hit("seen: a move");
   // After an abort, a decommission leaves the partition alone for five minutes.
