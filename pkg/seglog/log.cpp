@@ -466,18 +466,23 @@ Result<void> SegmentedLog::repair() {
 namespace {
 
 struct MarkChange {
-  Offset from, oldest, to;
+  Offset from, start;  // as the directory records them
+  Offset oldest, to;
 };
+
+Offset highest_offset(const std::vector<std::string>& names, std::string_view suffix) {
+  Offset highest{0};
+  for (const std::string& name : names)
+    highest = parse_log_file_name(name, suffix).value_or(highest);
+  return highest;
+}
 
 // If the log begins above its mark or its recorded start, the records before it have expired or
 // were lost. A second mark at its first offset then stays behind, to show from where on it was
 // freed.
-Result<void> raise_mark(FileSystem& fs, const std::string& directory, MarkChange change) {
-  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
-  Offset start{0};
-  for (const std::string& name : names)
-    start = parse_log_file_name(name, kStartSuffix).value_or(start);
-  if (std::min(change.from, start) >= change.oldest || change.oldest >= change.to)
+Result<void> raise_mark(FileSystem& fs, const std::string& directory,
+                        const std::vector<std::string>& names, MarkChange change) {
+  if (std::min(change.from, change.start) >= change.oldest || change.oldest >= change.to)
     return mark_settled(fs, directory, change.from, change.to);
   if (change.from != change.oldest) {
     NARAD_TRY(mark_settled(fs, directory, change.from, change.oldest));
@@ -500,10 +505,16 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   RetentionRule own = rule;
   own.replicated = replicated_;
   outcome.freed = rule.settled_below > Offset(0);
-  if (rule.settled_below > settled_below_) {
+  if (rule.settled_below > std::min(settled_below_, outcome.oldest)) {
+    NARAD_TRY(const std::vector<std::string> names, fs_.list(directory_));
+    const MarkChange change{highest_offset(names, kSettledSuffix),
+                            highest_offset(names, kStartSuffix), outcome.oldest,
+                            std::max(settled_below_, rule.settled_below)};
     // Freeing must work on a full disk. Without the mark, settled records may be reported as lost.
-    (void)raise_mark(fs_, directory_, {settled_below_, view_->oldest(), rule.settled_below});
-    settled_below_ = rule.settled_below;
+    // The recorded start then stays behind, because nothing else shows that records are missing.
+    if (!raise_mark(fs_, directory_, names, change) && change.start < change.oldest)
+      own.records_start = false;
+    settled_below_ = change.to;
     remake_view();
   }
   auto removed = remove_expired(fs_, directory_, *sealed_, own, outcome, committed());

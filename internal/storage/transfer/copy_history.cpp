@@ -90,13 +90,14 @@ std::string why_needed(OffsetRange gone, const Kinship& kinship, const KeptRange
 }
 
 LogHistory read_history(FileSystem& fs, const std::string& directory, LogHistory log) {
-  if (const auto file =
-          read_file(fs, join_path(directory, kMoveMarkerFileName), kMarkerFileBytesMax))
-    log.marker = decode_marker_file(as_chars(file.value()));
+  const auto marker = read_file(fs, join_path(directory, kMoveMarkerFileName), kMarkerFileBytesMax);
+  if (marker) log.marker = decode_marker_file(as_chars(marker.value()));
+  // Under a freeze, a copy grows beyond its record until it is finished, which writes its marker.
+  const bool is_unfinished = !marker && marker.error().code() == Errc::not_found;
   const auto file = read_file(fs, join_path(directory, kStagingRecordName), kStagingRecordBytesMax);
   const auto record = file ? decode_staging_record(as_chars(file.value())) : std::nullopt;
   // A copy that has flipped may keep its record, and then has records of its own.
-  if (record && record->newest && log.end <= record->highest_hwm)
+  if (record && record->newest && (is_unfinished || log.end <= record->highest_hwm))
     log.staged = {record->source, record->move_id, record->newest->listing.opening};
   return log;
 }

@@ -5,6 +5,7 @@
 #include <cerrno>
 #include <utility>
 
+#include "internal/storage/transfer/staging_history.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
@@ -112,23 +113,30 @@ Result<void> Staging::load_segments(const std::vector<std::string>& names) {
     const auto known = std::find_if(synced.begin(), synced.end(),
                                     [&](const SyncedSegment& s) { return s.base == *base; });
     NARAD_TRY(FileStat stat, fs_.stat(path(*base)));
-    if (known == synced.end() || stat.size < known->bytes) {
-      // Proof: the record does not say that it is on the disk, so nothing relies on it, and the
-      // source still has what it is a copy of.
-      NARAD_TRY(fs_.remove(path(*base)));
-      continue;
-    }
+    if (known == synced.end() || stat.size != known->bytes) unrecorded_files_[*base] = {};
+    if (known == synced.end() || stat.size < known->bytes) continue;
     Segment segment;
     segment.bytes = segment.synced = known->bytes;
     segment.synced_digest = known->digest;
     segment.read_back = false;
-    if (stat.size > known->bytes) {
-      // Proof: as above, for the bytes behind.
-      NARAD_TRY(auto file, fs_.open(path(*base), OpenMode::read_write));
-      NARAD_TRY(file->truncate(known->bytes));
-      segment.dirty = true;
-    }
     segments_.emplace(*base, std::move(segment));
+  }
+  return ok();
+}
+
+// Proof: the callers have a listing that continues the staged history, or replace a dead source,
+// whose own copy is judged when it returns.
+Result<void> Staging::drop_unrecorded() {
+  while (!unrecorded_files_.empty()) {
+    const Offset base = unrecorded_files_.begin()->first;
+    if (const auto kept = segments_.find(base); kept != segments_.end()) {
+      NARAD_TRY(auto file, fs_.open(path(base), OpenMode::read_write));
+      NARAD_TRY(file->truncate(kept->second.bytes));
+      kept->second.dirty = true;
+    } else {
+      NARAD_TRY(remove_if_there(fs_, path(base)));
+    }
+    unrecorded_files_.erase(base);
   }
   return ok();
 }
@@ -142,11 +150,18 @@ Result<bool> Staging::read_back_one() {
     }
     return true;
   }
+  for (auto& [base, file] : unrecorded_files_) {
+    if (file) continue;
+    NARAD_TRY(file, read_staged_segment(fs_, directory_, log_, base));
+    return true;
+  }
   return false;
 }
 
 bool Staging::all_read_back() const {
-  return std::ranges::all_of(segments_, [](const auto& one) { return one.second.read_back; });
+  return std::ranges::all_of(segments_, [](const auto& one) { return one.second.read_back; }) &&
+         std::ranges::all_of(unrecorded_files_,
+                             [](const auto& one) { return one.second.has_value(); });
 }
 
 Result<void> Staging::read_digests(Offset base, Segment& segment) {
@@ -184,12 +199,17 @@ void Staging::add_digests(Segment& segment, ByteView bytes) {
   segment.blocks.resize(segment.digests.size() + (segment.tail ? 1 : 0));
 }
 
+std::uint64_t Staging::trusted_size(Offset base, std::uint64_t file_bytes) const {
+  return unrecorded_files_.contains(base) ? std::min(file_bytes, segments_.at(base).bytes)
+                                          : file_bytes;
+}
+
 Result<void> Staging::rescan() {
   std::vector<Offset> changed;
   for (const auto& [base, segment] : segments_) {
     auto stat = fs_.stat(path(base));
     if (!stat && stat.error().code() != Errc::not_found) return stat.error();
-    if (!stat || stat.value().size != segment.bytes) changed.push_back(base);
+    if (!stat || trusted_size(base, stat.value().size) != segment.bytes) changed.push_back(base);
   }
   return changed.empty() ? Result<void>(ok()) : drop(changed);
 }
@@ -210,7 +230,10 @@ Result<void> Staging::write_record() {
 
 // Updates staging.json first, so that it never describes the files that replace these.
 Result<void> Staging::drop(const std::vector<Offset>& bases) {
-  for (const Offset base : bases) segments_.erase(base);
+  for (const Offset base : bases) {
+    segments_.erase(base);
+    unrecorded_files_.erase(base);
+  }
   NARAD_TRY(write_record());
   for (const Offset base : bases) {
     // Proof: it is fetched again from the source, which has it (or has let retention take it).
@@ -266,6 +289,7 @@ Result<void> Staging::accept(Listing listing, UnixMillis arrived_at, Recorded re
   const std::string why = went_back(before, record_.highest_hwm, listing);
   if (!why.empty()) return Error(Errc::conflict, why);
 
+  NARAD_TRY(drop_unrecorded());
   if (listing.log != log_) {
     for (auto& [base, segment] : segments_) {
       segment.read_back = false;
@@ -307,14 +331,16 @@ std::vector<StagedSegment> Staging::segments_to_confirm(const Listing& now) cons
   if (!opened_anew(now)) return out;
   // A listing that accept() refuses needs no comparison.
   if (!went_back(&newest(), record_.highest_hwm, now).empty()) return out;
-  for (auto s = segments_.rbegin(); s != segments_.rend(); ++s) {
-    const Segment& segment = s->second;
-    NARAD_ASSERT(segment.read_back);
-    StagedSegment staged{s->first, segment.bytes, {}};
-    staged.blocks.assign(segment.digests.begin(), segment.digests.end());
-    if (segment.tail) staged.blocks.emplace_back(segment.tail->digests().front());
-    if (segment.bytes > 0) out.push_back(std::move(staged));
+  NARAD_ASSERT(all_read_back());
+  for (const auto& [base, file] : unrecorded_files_) {
+    if (file && file->bytes > 0) out.push_back(*file);
   }
+  for (const auto& [base, segment] : segments_) {
+    if (segment.bytes == 0 || unrecorded_files_.contains(base)) continue;
+    const std::vector<std::uint64_t> digests = segment.all_digests();
+    out.push_back({base, segment.bytes, {digests.begin(), digests.end()}});
+  }
+  std::ranges::sort(out, std::ranges::greater(), &StagedSegment::base);
   return out;
 }
 
@@ -467,6 +493,7 @@ Result<void> Staging::write_sum(Offset base, Segment& segment) {
 
 Result<void> Staging::start_over() {
   segments_.clear();
+  unrecorded_files_.clear();
   NARAD_TRY(write_record());
   NARAD_TRY(std::vector<std::string> names, fs_.list(directory_));
   for (const std::string& name : names) {

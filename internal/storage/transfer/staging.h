@@ -5,7 +5,7 @@
 // Guarantees:
 //  - A segment never gets more bytes than a listing named.
 //  - After a crash, only the bytes that `staging.json` records as synced are trusted. The rest is
-//    fetched again.
+//    fetched again, and stays on the disk until the source has shown that it still has it.
 //  - A file whose sync failed is never used again.
 //  - A listing that is not of the staged log changes nothing.
 //  - After end_finish(), the directory is durable and SegmentedLog::open() accepts it as it is.
@@ -79,7 +79,7 @@ class Staging {
     return reached_source() && now.opening != newest().listing.opening;
   }
   // Returns the segments to compare with a reopened source before `now` is accepted, newest first.
-  // Empty if no comparison is needed. REQUIRES: all_read_back().
+  // They include unrecorded bytes. Empty if no comparison is needed. REQUIRES: all_read_back().
   std::vector<StagedSegment> segments_to_confirm(const Listing& now) const;
 
   // Persists the high watermark of a listing that is not accepted yet and may never be, so that no
@@ -241,6 +241,10 @@ class Staging {
   Result<void> load();
   Result<void> load_segments(const std::vector<std::string>& names);
   Result<void> write_record();
+  // Leaves only the bytes that staging.json has recorded.
+  Result<void> drop_unrecorded();
+  // Returns the size that a segment's file will have after that.
+  std::uint64_t trusted_size(Offset base, std::uint64_t file_bytes) const;
   Result<void> drop(const std::vector<Offset>& bases);
   Result<void> cut(Offset base, std::uint64_t to);
   Result<void> read_digests(Offset base, Segment& segment);
@@ -269,6 +273,9 @@ class Staging {
   StagingRecord record_;
   LogId log_{0};  // as listed
   std::map<Offset, Segment> segments_;
+  // The files that open() found to differ in size from their records in staging.json. A value is
+  // empty until the file has been read back.
+  std::map<Offset, std::optional<StagedSegment>> unrecorded_files_;
   std::uint64_t unrecorded_ = 0;  // bytes synced since the record was written
   bool record_stale_ = false;     // staging.json lacks the newest listing or high watermark
   struct Finishing {

@@ -337,6 +337,7 @@ Result<Staging::Verdict> Staging::verify(bool digests) const {
     const auto staged = segments_.find(s.base);
     if (staged == segments_.end()) return wrong(cat("segment ", s.base, " is missing"));
     NARAD_TRY(FileStat stat, fs_.stat(path(s.base)));
+    stat.size = trusted_size(s.base, stat.size);
     const bool cut = staged->second.cut_to_hwm && staged->second.bytes <= s.bytes;
     if (stat.size != staged->second.bytes || (stat.size != s.bytes && !cut)) {
       return wrong(cat("segment ", s.base, " has ", stat.size, " bytes, not ", s.bytes));

@@ -81,6 +81,7 @@ std::uint64_t Staging::digest() const {
 
 Result<std::vector<std::string>> Staging::begin_finish(const FinishPlan& plan) {
   NARAD_ASSERT(reached_source());
+  NARAD_TRY(drop_unrecorded());
   if (!plan.partial_end && segments_.size() != newest().listing.segments.size()) {
     return Error(Errc::unavailable,
                  cat(directory_, ": a staged segment was dropped and will be fetched again"));

@@ -109,6 +109,14 @@ Result<std::string> find_divergence(FileSystem& fs, const std::string& directory
   return cat("it has other records from offset ", frames.differing->from, " on");
 }
 
+Result<StagedSegment> read_staged_segment(FileSystem& fs, const std::string& directory, LogId log,
+                                          Offset base) {
+  NARAD_TRY(const FileStat stat, fs.stat(join_path(directory, seglog::segment_name(base))));
+  const seglog::SegmentInfo segment{base, seglog::kNoOffset, stat.size};
+  NARAD_TRY(auto blocks, seglog::block_digests(fs, directory, log, segment));
+  return StagedSegment{base, stat.size, std::move(blocks)};
+}
+
 Result<std::vector<StagedSegment>> read_staged(FileSystem& fs, const std::string& directory,
                                                LogId log) {
   std::vector<StagedSegment> out;
@@ -116,13 +124,7 @@ Result<std::vector<StagedSegment>> read_staged(FileSystem& fs, const std::string
   for (const std::string& name : names) {
     const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);
     if (!base) continue;
-    NARAD_TRY(const FileStat stat, fs.stat(join_path(directory, name)));
-    seglog::SegmentInfo segment;
-    segment.base = *base;
-    segment.bytes = stat.size;
-    segment.end = seglog::kNoOffset;
-    NARAD_TRY(auto blocks, seglog::block_digests(fs, directory, log, segment));
-    out.push_back({*base, stat.size, std::move(blocks)});
+    NARAD_TRY(out.emplace_back(), read_staged_segment(fs, directory, log, *base));
   }
   return out;
 }

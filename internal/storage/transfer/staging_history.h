@@ -30,7 +30,10 @@ Result<std::optional<seglog::LostRange>> intact_only_here(FileSystem& fs,
                                                           const BlockInDoubt& block,
                                                           const std::string& read);
 
-// Returns the segments in a directory with their block digests. Changes nothing.
+// Returns one segment with its block digests. Changes nothing.
+Result<StagedSegment> read_staged_segment(FileSystem& fs, const std::string& directory, LogId log,
+                                          Offset base);
+// The same for all segments in the directory, oldest first.
 Result<std::vector<StagedSegment>> read_staged(FileSystem& fs, const std::string& directory,
                                                LogId log);
 

@@ -51,6 +51,8 @@ TEST_F(StagingTest, OnlyWhatIsRecordedAsSynced_CountsAfterARestart) {
   disk.process_restart();
   reopen();
   EXPECT_EQ(staging->bytes(), 600u);
+  EXPECT_EQ(disk.seen_bytes(file(Offset(0)))->size(), 1200u) << "the source may have lost them";
+  ASSERT_TRUE(list());
   EXPECT_EQ(disk.seen_bytes(file(Offset(0)))->size(), 600u);
   ASSERT_TRUE(drain());
   EXPECT_EQ(problem(), "");

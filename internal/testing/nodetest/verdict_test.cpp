@@ -11,7 +11,7 @@ using namespace std::chrono_literals;
 
 class StagedVerdicts : public QueueTest {
  protected:
-  // Node 3 copies some of the jobs of node 2, and is then cut off.
+  // Node 3 copies some of the jobs of node 2, and is killed before it has recorded them as synced.
   void SetUp() override {
     options.log.segment_bytes = 8 << 10;
     padding = 500;
@@ -21,7 +21,7 @@ class StagedVerdicts : public QueueTest {
     add_jobs();
     ASSERT_TRUE(c.on(1, c.admin(1).start_move({id, "n3", {}, 8 << 10})));
     wait_until([&] { return segments_in(c.machine(3), "/.moves/").size() >= 3; });
-    c.net.partition({c.machine(3).id()});
+    c.machine(3).kill(sim::Machine::Kill::process_exit);
   }
   void add_jobs() {
     for (int i = 0; i < 20; ++i) produce(5);
@@ -35,7 +35,7 @@ class StagedVerdicts : public QueueTest {
   void abort_move() { ASSERT_TRUE(c.on(1, c.admin(1).abort_move({id, {}}, "a test"))); }
   // Returns the copies that node 3 has quarantined after its return.
   std::vector<QuarantinedCopy> return_of_destination() {
-    c.net.heal();
+    c.machine(3).boot();
     c.sim.run_for(1min);
     return c.on(1, c.admin(1).quarantine({"n3"}, 5s)).at("n3").value().copies;
   }
@@ -94,6 +94,18 @@ TEST_F(StagedVerdicts, SourceHasLostASegmentAndFreedTheRest_ASalvageReturnsItsJo
   abort_move();
   const PartReport part = salvage(return_of_destination().at(0));
   EXPECT_THAT(part.stranded_offsets, ::testing::ElementsAre(OffsetRange{Offset(0), lost}));
+}
+
+TEST_F(StagedVerdicts, SourceHasLostASegmentAndCannotMarkThat_ItFreesAndASalvageReturnsItsJobs) {
+  lose_oldest_segment();
+  c.machine(2).disk().fail_call(sim::FsCall::open, 1, true, ENOSPC, ".settled");
+  const std::size_t segments = segments_in(c.machine(2), "/orders/").size();
+  finish_jobs();
+  EXPECT_LT(segments_in(c.machine(2), "/orders/").size(), segments);
+  abort_move();
+  const PartReport part = salvage(return_of_destination().at(0));
+  ASSERT_FALSE(part.stranded_offsets.empty());
+  EXPECT_EQ(part.stranded_offsets.front().from, Offset(0));
 }
 
 }  // namespace

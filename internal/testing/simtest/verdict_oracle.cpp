@@ -12,6 +12,7 @@ void VerdictOracle::freeing(const Records& records) {
   for (const auto& [offset, number] : records) {
     if (!settled_.contains(number)) fail(cat("message ", number, " is freed without an ack"));
     freed_[offset] = number;
+    if (!can_mark_) unmarked_.insert(offset);
   }
 }
 
@@ -33,7 +34,8 @@ void VerdictOracle::check(const std::string& copy, Offset offset, std::size_t nu
   if (verdict == RecordVerdict::held) is_true = is_same && !is_freed;
   if (verdict == RecordVerdict::finished) is_true = is_same && is_freed;
   // A message that is committed again may get its old offset, in a record with another time.
-  if (verdict == RecordVerdict::stranded) is_true = !is_same || reuses_offsets_;
+  if (verdict == RecordVerdict::stranded)
+    is_true = !is_same || reuses_offsets_ || unmarked_.contains(offset);
   if (is_true) return;
   fail(cat("message ", number, " at offset ", offset, " of ", copy, " is called ",
            to_string(verdict), ", but the owner ", is_freed ? "has freed " : "has ",

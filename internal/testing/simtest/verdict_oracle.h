@@ -26,6 +26,8 @@ class VerdictOracle {
   }
   // From now on, the log may have had two records at one offset.
   void offsets_reused() { reuses_offsets_ = true; }
+  // Whether the owner can mark what it frees. Records without a mark look as if they were lost.
+  void set_can_mark(bool can) { can_mark_ = can; }
   // The partition's owner is about to free these records.
   void freeing(const Records& records);
   // The verdicts that follow are about an owner whose log begins at `first`.
@@ -44,6 +46,8 @@ class VerdictOracle {
   std::size_t sent_ = 0;
   std::set<std::size_t> accepted_, settled_;
   bool reuses_offsets_ = false;
+  bool can_mark_ = true;
+  std::set<Offset> unmarked_;
   Records freed_;  // the latest at each offset
   Offset first_{0};
   Records held_;

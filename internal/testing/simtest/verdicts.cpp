@@ -2,11 +2,11 @@
 // frees the copy's offsets. Each fault of the plan is one such episode. The functions of an episode
 // advance the simulation themselves, so each reads as a sequence of steps.
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <utility>
 
 #include "internal/operations/interface/replicas.h"
-#include "internal/storage/transfer/staging.h"
 #include "internal/testing/simtest/disks.h"
 #include "internal/testing/simtest/light_world.h"
 #include "internal/testing/simtest/verdict_check.h"
@@ -30,24 +30,15 @@ struct Episode {
         restores((bits & 2) != 0),
         restarts((bits & 4) != 0),
         keeps_copies((bits & 24) == 24),
-        loses((bits & 96) == 96) {}
+        loses((bits & 96) == 96),
+        cannot_mark(restarts) {}
   bool isolates;      // the node that is away keeps running
   bool restores;      // meanwhile, the other copies go back to an earlier state
   bool restarts;      // or else the owner only restarts
   bool keeps_copies;  // the operator leaves the quarantine as it is until a later episode
   bool loses;         // an owner with one copy loses its oldest segment, if it is not restored
+  bool cannot_mark;   // and can create no mark of freeing until the episode ends
 };
-
-// A move that goes on after a restart keeps only the staged bytes that it has recorded as synced.
-void drop_unrecorded(sim::SimFs& image, const CopyImage& copy) {
-  const auto file = copy.files.find(transfer::kStagingRecordName);
-  if (file == copy.files.end() || !copy.path.ends_with("/.moves/jobs-0")) return;
-  if (const auto record = transfer::decode_staging_record(as_chars(file->second))) {
-    NARAD_ASSERT(transfer::Staging::open(
-        image, copy.path,
-        {record->partition, record->incarnation, record->move_id, record->source}));
-  }
-}
 
 class VerdictWorld final : public LightWorld {
  public:
@@ -376,6 +367,8 @@ void VerdictWorld::free_past_the_copies() {
 
 void VerdictWorld::bring_all_back() {
   net_.heal();
+  for (const auto& machine : machines_) machine->disk().clear_failures();
+  oracle_.set_can_mark(true);
   for (const sim::NodeId id : std::exchange(away_, {})) {
     sim::Machine& machine = *machines_[static_cast<std::size_t>(id)];
     if (!machine.up()) machine.boot();
@@ -417,13 +410,16 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
     if (promotes) promote_staged();
   }
   if (away_.empty()) return;
-  // A copy that is finished under a freeze no longer names the opening of its source's log.
-  const bool was_frozen = row().freeze_armed;
   const bool loses = episode.loses && !row().replicated() && !away_.contains(owner().id());
   if (restores) {
     restore(earlier);
   } else if (loses) {
     lose_oldest_segment();
+    if (episode.cannot_mark) {
+      oracle_.set_can_mark(false);
+      owner().disk().fail_call(sim::FsCall::open, 1, true, ENOSPC,
+                               std::string(seglog::kSettledSuffix));
+    }
   } else if (episode.restarts && !away_.contains(owner().id())) {
     inject("kill9", owner(), 1s);
   }
@@ -440,8 +436,8 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
   check_images();
 
   // Only the source of a staged copy cannot tell a restart from a restore.
-  const bool provable = !restores && !loses && !was_frozen &&
-                        !(episode.restarts && (aborts || fault.kind == "resume"));
+  const bool provable =
+      !restores && !loses && !(episode.restarts && (aborts || fault.kind == "resume"));
   const std::vector<CopyImage> copies = quarantined();
   // After a promotion, even a replica's uncommitted tail may hold records that were committed.
   const bool was_promoted = promotes || row().promoted_epoch != RaftIndex(0);
@@ -469,7 +465,6 @@ std::set<std::size_t> VerdictWorld::messages_on_disks(bool known_committed) {
   for (const auto& machine : machines_) {
     const auto image = image_of(machine->disk());
     for (const CopyImage& copy : copies_on(*image, machine->host())) {
-      drop_unrecorded(*image, copy);
       Offset end(UINT64_MAX);
       if (const auto log = salvage::describe_copy(*image, copy.path);
           log && known_committed && row().replicated())

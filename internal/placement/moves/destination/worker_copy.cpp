@@ -144,8 +144,8 @@ Task<void> Worker::pass(Step step) {
   }
   auto listing = co_await take_listing(step);
   if (!listing) {
-    // A restart keeps only recorded bytes, and the source may never send the others again. A disk
-    // error is ignored here, as in record_drain().
+    // A promotion after a restart uses only recorded bytes, and the source may never send the
+    // others again. A disk error is ignored here, as in record_drain().
     if (!machine_.draining() && !machine_.ended()) (void)co_await copier_.sync();
     end_pass(listing.error());
     co_return;

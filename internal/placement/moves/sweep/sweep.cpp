@@ -163,7 +163,8 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
     if (part->end > owner.value().hwm && retry_after_ < kRetryMax / 2)
       co_return Classification{SweepVerdict::defer, std::move(decision.why)};
     Classification second = co_await compare(copy, *part, owner.value(), kinship);
-    if (part->segments.empty()) second.why = "the owner has removed all of its committed records";
+    if (part->segments.empty())
+      second.why = "the owner has removed all records below the copy's stored high watermark";
     if (second.verdict != SweepVerdict::quarantine) decision = std::move(second);
   }
   co_return decision;
