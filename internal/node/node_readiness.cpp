@@ -76,9 +76,13 @@ api::Readiness Node::Impl::readiness() const {
     }
   }
   if (partitions) {
+    constexpr std::size_t kAwaitingNamedMax = 5;
+    std::size_t awaiting = 0;
     for (const auto& partition : partitions->open_now()) {
-      if (const std::optional<Error> why = partition->standing().blocked)
-        r.waiting_for.push_back(cat("leases: ", why->text()));
+      const storage::Standing standing = partition->standing();
+      if (standing.blocked) r.waiting_for.push_back(cat("leases: ", standing.blocked->text()));
+      if (standing.awaited && ++awaiting <= kAwaitingNamedMax)
+        r.waiting_for.push_back(cat("consumers: ", standing.awaited->text()));
       if (partition->log->latched()) {
         r.waiting_for.push_back(
             cat("partition ", to_string(partition->id), ": ", partition->log->latched_text()));

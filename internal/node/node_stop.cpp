@@ -18,11 +18,19 @@ Task<void> Node::Impl::stop() {
   NARAD_LOG_INFO(env.log, "node stopping");
   while (starting) co_await phase_ended.wait();
   if (drain) co_await drain->wait_for_proxies();
+  const Nanos patience = config.replication.failover_after;
+  if (mirrors) co_await mirrors->leave(Deadline::after(env, patience));
+  if (partitions) co_await partitions->copy_gate().close_all();
   if (replicas) co_await replicas->hand_over_all();
   if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
   if (plane) co_await plane->transfer_leadership();
   if (partitions) partitions->leave_service();
   if (listeners) co_await listeners->stop(config.http.shutdown_grace);
+  // The mirrors dispatch what is left, and so does the next start.
+  if (mirrors && dispatcher && ingress->is_open()) {
+    (void)co_await dispatcher->progressed().wait_until(
+        Deadline::after(env, patience), [this] { return dispatcher->undispatched() == 0; });
+  }
   co_await tasks.stop();
   co_await close_parts();
   stopped = true;

@@ -152,7 +152,7 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   storage::Standing now = standing(row, id, pin.shared().get());
   if (storage::awaits_consumers(purpose, now)) {
     const auto role = pin->role;
-    co_await role->gather_consumers();
+    co_await role->await_serving();
     now = standing(row, id, pin.shared().get());
   }
   NARAD_CO_TRY(const bool may, storage::may_serve(purpose, now));
@@ -176,6 +176,14 @@ Task<Result<LocalBroker::Queue>> LocalBroker::open_queue(TopicPartition id, Inca
     NARAD_CO_TRY(co_await role->wait_until_shared());
   }
   co_return Queue{std::move(topic), std::move(pin)};
+}
+
+Task<Result<storage::CopyGuard>> LocalBroker::begin_copy(TopicPartition id,
+                                                         Incarnation incarnation) {
+  NARAD_CO_TRY(auto queue, co_await open_queue(id, incarnation, Watermark::may_lag));
+  if (!queue.pin) co_return storage::changing_owner();
+  const storage::Standing now = standing(*queue.row, id, queue.pin->shared().get());
+  co_return partitions_.begin_copy(std::move(*queue.pin), now);
 }
 
 // ---- reading ---------------------------------------------------------------------------------

@@ -122,6 +122,8 @@ class LocalBroker {
   // Tells expiring() where to find the segments of a partition that are in the object store.
   using ObjectDates = std::function<Task<std::vector<seglog::SegmentInfo>>(TopicPartition)>;
   void date_objects_with(ObjectDates dates) { object_dates_ = std::move(dates); }
+  // Call before the partition's messages are copied to another topic.
+  Task<Result<storage::CopyGuard>> begin_copy(TopicPartition id, Incarnation incarnation);
   // Returns null unless this node has the partition open as its owner.
   std::shared_ptr<delivery::Delivery> delivery_of(const TopicPartition& id,
                                                   Incarnation incarnation) const;

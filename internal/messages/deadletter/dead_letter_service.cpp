@@ -15,12 +15,9 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr std::uint32_t kBatchRecordsMax = 1000;
-// The lease on a batch. A commit that outlasts it is acked late. No other attempt takes its records
-// meanwhile, because a partition has one attempt at a time.
-constexpr Nanos kHold = 30s;
+constexpr Nanos kHold = 24h;         // the lease on a batch, which its attempt ends
 constexpr Nanos kPassInterval = 1s;  // also how soon a change of the metadata is noticed
 constexpr Nanos kPassPause = 10ms;   // after a pass, so that a burst of nacks costs few passes
-constexpr Nanos kStopGrace = 1s;
 // A partition that has failed for longer than a failover takes is passed over for a while.
 constexpr Nanos kRerouteAfter = 3s;
 constexpr Nanos kRerouteFor = 30s;
@@ -57,10 +54,7 @@ Service::Service(Env& env, std::string node_id, Uses uses, const TargetWrapper& 
 
 Task<void> Service::stop() {
   if (!std::exchange(stopping_, true)) local_.on_exhausted({});
-  (void)co_await wake_.wait_until(Deadline::after(env_, kStopGrace),
-                                  [&] { return attempts_ == 0; });
   co_await tasks_.stop();
-  attempts_ = 0;
 }
 
 // ---- scheduling --------------------------------------------------------------------------------
@@ -75,7 +69,6 @@ Task<void> Service::schedule_loop() {
     woken_ = false;
     refresh_schedule();
     for (Source& source : schedule_.start(env_.clock.mono())) {
-      ++attempts_;
       tasks_.spawn("dead letters: attempt", attempt(std::move(source)));
     }
     if (std::exchange(blocked_changed_, false)) publish_blocked();
@@ -129,7 +122,6 @@ void Service::publish_blocked() {
 
 Task<void> Service::attempt(Source source) {
   const Result<bool> moved = co_await move_batch(source);
-  --attempts_;
   changed_.insert(source.id);
   const auto shown = published_.find(source.id.topic);
   if (!moved || (shown != published_.end() && shown->second > 0)) blocked_changed_ = true;
@@ -169,24 +161,31 @@ std::vector<PartitionId> Service::partitions_away(const Target& target) {
 }
 
 Task<Result<bool>> Service::move_batch(Source source) {
-  // Without a target, one record is taken all the same. That opens the partition, so that its
-  // exhausted messages are counted as blocked.
+  const auto guard = co_await local_.begin_copy(source.id, source.incarnation);
+  if (!guard && guard.error().code() == Errc::not_owner && metastore_.caught_up()) co_return false;
+  if (!guard) co_return guard.error();
+  // Without a target, one record is taken all the same, so that the attempt fails only if exhausted
+  // messages are blocked.
   const std::uint32_t wanted = current_target(source) ? kBatchRecordsMax : 1;
   NARAD_CO_TRY(std::vector<broker::LeasedMessage> taken,
                co_await local_.take_exhausted(source.id, source.incarnation, wanted, kHold));
   // A node that is not caught up may refuse to lease, so finding nothing proves nothing there.
   if (taken.empty() && metastore_.caught_up()) co_return false;
-  Result<void> owned = ok();
-  if (!taken.empty()) owned = co_await local_.commit_ended_leases(source.id);
-  Result<Target> target = owned ? current_target(source) : owned.error();
-  if (!target) {
-    std::vector<ReceiptHandle> handles;
-    for (const broker::LeasedMessage& message : taken) handles.push_back(message.handle);
-    (void)co_await local_.settle(source.id.topic, source.incarnation, std::move(handles),
-                                 SettleMode::release);
-    co_return target.error();
-  }
+  std::vector<delivery::Lease> held;
+  held.reserve(taken.size());
+  for (const broker::LeasedMessage& message : taken)
+    held.push_back({message.handle.offset, delivery::LeaseNonce(message.handle.nonce)});
+  const Result<void> moved = co_await move_taken(std::move(source), std::move(taken));
+  (void)guard.value().source->delivery->settle_many(SettleMode::release, held, Nanos(0));
+  if (!moved) co_return moved.error();
+  co_return true;
+}
 
+Task<Result<void>> Service::move_taken(Source source, std::vector<broker::LeasedMessage> taken) {
+  if (!taken.empty()) {
+    NARAD_CO_TRY(co_await local_.commit_ended_leases(source.id));
+  }
+  NARAD_CO_TRY(Target target, current_target(source));
   auto commits = std::make_shared<Commits>(env_, std::move(source));
   std::vector<StoredRecord> records;
   for (broker::LeasedMessage& message : taken) {
@@ -203,18 +202,17 @@ Task<Result<bool>> Service::move_batch(Source source) {
                         .uncounted_receives = local_.feature_level() >= kMachineFaultsFeatureLevel
                                                   ? message.uncounted_receives
                                                   : 0},
-                       target.value().deduplicates);
+                       target.deduplicates);
     }
     records.push_back(std::move(message.record));
   }
-  if (!target.value().deduplicates) target.value().away = partitions_away(target.value());
-  for (Part& part : split(std::move(records), target.value(), env_.clock.wall_millis())) {
+  if (!target.deduplicates) target.away = partitions_away(target);
+  for (Part& part : split(std::move(records), target, env_.clock.wall_millis())) {
     ++commits->left;
     tasks_.spawn("dead letters: commit", move_part(std::move(part), commits));
   }
   while (commits->left > 0) co_await commits->finished.wait();
-  if (!commits->outcome) co_return commits->outcome.error();
-  co_return true;
+  co_return commits->outcome;
 }
 
 Task<void> Service::move_part(Part part, std::shared_ptr<Commits> commits) {
@@ -226,17 +224,18 @@ Task<void> Service::move_part(Part part, std::shared_ptr<Commits> commits) {
     failing_.erase(part.to);
     registry_.counter("narad_dead_letter_messages_total", {source.id.topic})
         .add(static_cast<double>(part.offsets.size()));
+    std::vector<ReceiptHandle> handles;
+    handles.reserve(part.offsets.size());
+    for (const Offset offset : part.offsets) handles.push_back(commits->handles.at(offset));
+    // Proof for the ack, after which no consumer gets these messages from the source: the
+    // dead-letter topic has committed them. If the ack fails, they become duplicates.
+    Settlement ack;
+    ack.late = true;
+    (void)co_await local_.settle(source.id.topic, source.incarnation, std::move(handles), ack);
   } else {
     failing_.try_emplace(part.to, Failing{began}).first->second.last = env_.clock.mono();
     commits->outcome = committed;
   }
-  std::vector<ReceiptHandle> handles;
-  for (const Offset offset : part.offsets) handles.push_back(commits->handles.at(offset));
-  // Proof for the ack, after which no consumer gets these messages from the source: the dead-letter
-  // topic has committed them. If the ack fails, they are offered again and become duplicates.
-  Settlement how(committed ? SettleMode::ack : SettleMode::release);
-  how.late = committed.has_value();
-  (void)co_await local_.settle(source.id.topic, source.incarnation, std::move(handles), how);
   if (--commits->left == 0) commits->finished.notify_all();
 }
 

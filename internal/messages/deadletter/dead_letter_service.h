@@ -12,6 +12,7 @@
 
 #include "internal/messages/deadletter/schedule.h"
 #include "internal/messages/dispatch/target.h"
+#include "internal/messages/interface/broker.h"
 #include "pkg/async/task_group.h"
 
 namespace narad::broker {
@@ -45,8 +46,7 @@ class Service {
   // Starts working at once. `wrap_target` is empty in production.
   Service(Env& env, std::string node_id, Uses uses, const TargetWrapper& wrap_target);
 
-  // Gives the attempts in progress a moment to finish, so that a restart does not repeat them, and
-  // then ends all tasks. Idempotent.
+  // Ends all tasks. Close the storage::CopyGate first, or a restart repeats them. Idempotent.
   Task<void> stop();
 
  private:
@@ -63,6 +63,8 @@ class Service {
   std::vector<PartitionId> partitions_away(const Target& target);
   // Returns false if there was nothing to move.
   Task<Result<bool>> move_batch(Source source);
+  // Acks those of the messages that the dead-letter topic has committed.
+  Task<Result<void>> move_taken(Source source, std::vector<broker::LeasedMessage> taken);
   Task<void> move_part(Part part, std::shared_ptr<Commits> commits);
 
   Env& env_;
@@ -76,7 +78,6 @@ class Service {
   Schedule schedule_;
   std::pair<RaftIndex, RaftIndex> followed_;  // the versions of topics and assignments in schedule_
   std::map<std::string, std::uint64_t> published_;  // Schedule::blocked(), as the gauge shows it
-  std::size_t attempts_ = 0;                        // in progress
   std::set<TopicPartition> changed_;                // in their number of exhausted records
   Nanos full_pass_due_{0};
   bool blocked_changed_ = false;

@@ -38,6 +38,8 @@ class Progress {
   explicit Progress(Offset next) : next_(next) {}
   Offset next() const { return next_; }
   bool copied(Offset offset) const;
+  // Whether the child has any record past the position.
+  bool is_ahead() const { return !copied_.empty(); }
   // REQUIRES: `offset` is in a batch that begins at next().
   void mark_copied(Offset offset);
   // Moves the position to `to`. Returns how many of the records passed were never copied.

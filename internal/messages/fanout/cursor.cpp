@@ -82,6 +82,7 @@ Task<void> Cursor::run() {
   while (!over()) {
     Task<Result<void>> next = progress_ ? step() : begin();
     const Result<void> done = co_await std::move(next);
+    if (!progress_ || !progress_->is_ahead()) guard_.reset();
     if (over()) break;
     if (done) {
       recovered();
@@ -90,6 +91,7 @@ Task<void> Cursor::run() {
       co_await back_off(done.error());
     }
   }
+  guard_.reset();
 }
 
 // ---- starting ----------------------------------------------------------------------------------
@@ -133,10 +135,7 @@ Task<Result<Offset>> Cursor::find_start() {
       *shared_.metastore.view()->assignment(spec_.parent.id.topic, spec_.parent.id.partition);
   if (cursor_of(records, link.id) == nullptr && row.replicated() && row.used) {
     // The owner restores a cursor that one of its followers has.
-    NARAD_CO_TRY(const storage::Pin pin,
-                 co_await shared_.partitions.open(
-                     spec_.parent.id, spec_.parent.ownership.incarnation, storage::OpenFor::read));
-    if (const auto role = pin->role) co_await role->gather_consumers();
+    NARAD_CO_TRY(co_await open_parent());
     NARAD_CO_TRY(records, co_await read_records(directory));
   }
   const FanoutCursor* stored = cursor_of(records, link.id);
@@ -152,6 +151,31 @@ Task<Result<Offset>> Cursor::find_start() {
   co_return start;
 }
 
+Task<Result<storage::Pin>> Cursor::open_parent() {
+  NARAD_CO_TRY(storage::Pin pin,
+               co_await shared_.partitions.open(spec_.parent.id, spec_.parent.ownership.incarnation,
+                                                storage::OpenFor::read));
+  if (const auto role = pin->role) co_await role->await_serving();
+  NARAD_CO_TRY(storage::may_serve(storage::Purpose::change, pin->standing()));
+  co_return pin;
+}
+
+// The owner puts a later cursor of another replica into the file. This waits until there is a
+// record to copy, so that an idle partition stays closed.
+Task<Result<void>> Cursor::adopt_collected() {
+  NARAD_CO_TRY(const storage::Pin pin, co_await open_parent());
+  if (pin->role) {
+    NARAD_CO_TRY(const LinkRecords records, co_await read_records(pin->directory));
+    const FanoutCursor* stored = cursor_of(records, {spec_.child, to_hex16(spec_.epoch)});
+    if (stored != nullptr && stored->next > progress_->next()) {
+      progress_.emplace(std::min(stored->next, parent_->hwm()));
+      sequence_.reset();
+    }
+  }
+  has_adopted_ = true;
+  co_return ok();
+}
+
 // ---- one batch ---------------------------------------------------------------------------------
 
 Task<Result<void>> Cursor::step() {
@@ -159,6 +183,9 @@ Task<Result<void>> Cursor::step() {
     co_await wait_for_records();
     if (over()) co_return ended();
     NARAD_CO_TRY(may_copy(*shared_.metastore.view(), spec_, shared_.metastore.caught_up()));
+    if (!has_adopted_) {
+      NARAD_CO_TRY(co_await adopt_collected());
+    }
     NARAD_CO_TRY(co_await read_batch());
     if (!batch_) co_return ok();
   }
@@ -284,6 +311,11 @@ Task<void> Cursor::commit_parts(Shared& shared, std::shared_ptr<Commits> commits
 // Succeeds once the child has every record of the batch. No later record is sent before that, so
 // the first copies of a key's records arrive in order, even if a commit that timed out lands later.
 Task<Result<void>> Cursor::commit_batch() {
+  if (!guard_) {
+    NARAD_CO_TRY(storage::Pin pin, co_await open_parent());
+    const storage::Standing standing = pin->standing();
+    NARAD_CO_TRY(guard_, shared_.partitions.begin_copy(std::move(pin), standing));
+  }
   if (over()) co_return ended();
   auto commits = std::make_shared<Commits>(env_);
   {

@@ -74,6 +74,9 @@ class Cursor {
   Task<Result<void>> begin();
   Task<Result<Offset>> find_start();
   Task<Result<LinkRecords>> read_records(std::string directory);
+  // Opens the parent, and waits briefly if its owner is collecting the consumer state.
+  Task<Result<storage::Pin>> open_parent();
+  Task<Result<void>> adopt_collected();
   Task<Result<void>> step();
   Task<void> wait_for_records();
   Task<Result<void>> read_batch();
@@ -103,6 +106,10 @@ class Cursor {
   std::optional<std::uint64_t> sequence_;
   std::optional<Offset> start_;       // empty until it is known
   std::optional<Progress> progress_;  // empty until the start is stored
+
+  bool has_adopted_ = false;  // a later position that another replica had
+  // Held from a batch's first commit until the position is stored, or nothing has been copied.
+  std::optional<storage::CopyGuard> guard_;
 
   BatchLimits limits_;  // of the next batch; lower than the options while the child lacks room
   std::optional<Batch> batch_;

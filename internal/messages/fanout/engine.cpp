@@ -17,15 +17,13 @@ constexpr Nanos kPassPause = 20ms;  // after a pass, so that a burst of changes 
 constexpr Nanos kLongestSkip = 30s;
 constexpr Nanos kSweepInterval = 30s;
 constexpr Nanos kMetricsInterval = 5s;
-constexpr Nanos kStopGrace = 1s;
 
 }  // namespace
 
 Engine::Engine(Env& env, std::string node_id, Options options, metastore::Proposer& metastore,
                storage::Partitions& partitions, metrics::Registry& registry)
     : node_id_(std::move(node_id)),
-      shared_(env, std::move(options), metastore, partitions, registry),
-      cursor_ended_(env) {}
+      shared_(env, std::move(options), metastore, partitions, registry) {}
 
 void Engine::start(dispatch::CommitTarget& target) {
   shared_.target = &target;
@@ -37,8 +35,6 @@ void Engine::start(dispatch::CommitTarget& target) {
 Task<void> Engine::stop() {
   stopping_ = true;
   for (const auto& [id, cursor] : cursors_) cursor->stop();
-  const Deadline end = Deadline::after(shared_.env, kStopGrace);
-  (void)co_await cursor_ended_.wait_until(end, [&] { return cursors_.empty(); });
   co_await shared_.tasks.stop();
   co_await shared_.barriers.stop();
   cursors_.clear();
@@ -129,7 +125,6 @@ Task<void> Engine::run_cursor(std::shared_ptr<Cursor> cursor) {
   co_await cursor->run();
   cursors_.erase({cursor->spec().parent.id, cursor->spec().child});
   ++ended_;
-  cursor_ended_.notify_all();
 }
 
 // ---- the sweep of cursor files -----------------------------------------------------------------

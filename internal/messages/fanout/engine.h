@@ -22,8 +22,8 @@ class Engine {
 
   // Starts copying through `target`, which must stay valid until stop() has returned.
   void start(dispatch::CommitTarget& target);
-  // Gives the batches in flight a moment to finish, so that a restart does not repeat them, and
-  // then ends all tasks. Idempotent.
+  // Ends all tasks. Close the storage::CopyGate first, or a restart repeats their batches.
+  // Idempotent.
   Task<void> stop();
 
   // Call whenever a partition has been opened, before its first commit.
@@ -56,8 +56,7 @@ class Engine {
   // A cursor stays here until its task has ended, so two never work on one file.
   std::map<CursorId, std::shared_ptr<Cursor>> cursors_;
   std::uint64_t ended_ = 0;  // how many cursors have ended
-  Event cursor_ended_;
-  bool removing_ = false;  // the sweep is removing files, so no cursor may start
+  bool removing_ = false;    // the sweep is removing files, so no cursor may start
   bool stopping_ = false;
 };
 

@@ -75,6 +75,7 @@ struct Redriver::Step {
   // Consumers of the source must not get a message while it is being moved.
   std::shared_ptr<delivery::Delivery> consumers = {};
   delivery::Revocation held = {};
+  std::optional<storage::CopyGuard> guard = {};  // until the report is applied
   bool looks_ahead = false;    // reads more records than it may move, because many stay
   std::set<Offset> left = {};  // the named records that earlier steps of a redrive by ids have left
   std::optional<Offset> cut_at = {};  // the first record that was read but not examined
@@ -147,6 +148,7 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     if (taken || moved > 0 || step.report.failed || step.report.problem != redrive->problem) {
       co_await report(std::move(step.report));
     }
+    step.guard.reset();
     pause = taken ? kRedrivePauseMin : std::min(2 * pause, kRedrivePauseMax);
     if (!taken) co_await sleep_for(env_, pause);
   }
@@ -186,6 +188,9 @@ Task<Result<void>> Redriver::take_step(Step& step) {
     const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(from.name);
     const Redrive* due = row ? redrive_due_on(*row, node_id_) : nullptr;
     if (due == nullptr || due->id != redrive.id) co_return ok();
+  }
+  if (!page.records.empty()) {
+    NARAD_CO_TRY(step.guard, co_await uses_.local.begin_copy(step.source(), from.incarnation));
   }
   step.consumers = uses_.local.delivery_of(step.source(), from.incarnation);
   if (from.ordering.ordered && step.consumers && !page.records.empty()) {

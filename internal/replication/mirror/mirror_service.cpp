@@ -13,6 +13,7 @@ namespace narad::mirror {
 namespace {
 
 constexpr Nanos kClaimInterval = std::chrono::milliseconds(250);
+constexpr Nanos kLastClaimsInterval = std::chrono::milliseconds(10);
 constexpr Nanos kClaimDeadline = std::chrono::seconds(1);
 constexpr Nanos kListRetry = std::chrono::seconds(10);
 // A file that still takes writes is removed only after this long without one, because the first
@@ -87,6 +88,19 @@ dispatch::CommitTarget& Service::start(const ingress::Ingress& wal, dispatch::Co
   return *own_target_;
 }
 
+Task<void> Service::leave(Deadline deadline) {
+  is_leaving_ = true;
+  began_leaving_.notify_all();
+  const auto is_claimed = [](const auto& item) { return !item.second.unclaimed; };
+  while (std::ranges::any_of(watches_, is_claimed) && !deadline.passed(env_))
+    co_await sleep_for(env_, kLastClaimsInterval);
+}
+
+Result<void> Service::may_write() const {
+  if (is_leaving_) return Error(Errc::unavailable, "this node is stopping");
+  return admit_();
+}
+
 Task<void> Service::stop() {
   co_await tasks_.stop();
   for (auto& [origin, watch] : watches_) {
@@ -98,7 +112,7 @@ Task<void> Service::stop() {
 
 Task<http::Response> Service::serve_write(std::string source, std::string body) {
   // Nothing suspends between this check and the moment from which records() counts the write.
-  Result<void> written = admit_();
+  Result<void> written = may_write();
   if (written) written = co_await store_.write(std::move(source), std::move(body));
   if (!written) {
     uses_.registry.counter("narad_mirror_refused_total").add();
@@ -110,7 +124,7 @@ Task<http::Response> Service::serve_write(std::string source, std::string body) 
 }
 
 Task<http::Response> Service::serve_room() {
-  if (const Result<void> admitted = admit_(); !admitted) co_return refusal_of(admitted.error());
+  if (const Result<void> admitted = may_write(); !admitted) co_return refusal_of(admitted.error());
   const Result<std::uint64_t> room = co_await store_.room();
   co_return room ? http::json_response(200, cat(room.value())) : refusal_of(room.error());
 }
@@ -169,7 +183,7 @@ Task<void> Service::watch_stream(Store::Stream& stream) {
   const OriginId origin = stream.origin;
   Watch& watch = watches_.try_emplace(origin, env_.clock.mono()).first->second;
   do {
-    co_await sleep_for(env_, kClaimInterval);
+    (void)co_await began_leaving_.wait_for(is_leaving_ ? kLastClaimsInterval : kClaimInterval);
     const std::vector<StoredFilePtr> files = stream.files;
     for (const StoredFilePtr& file : files) {
       if (!file->contents) note(watch, *file, co_await store_.index(stream, file));
@@ -209,7 +223,8 @@ Task<void> Service::drop_reported(Store::Stream& stream, Watch& watch) {
   bool compacted = false;  // one file a round, so that the next claim is not delayed
   for (const StoredFilePtr& file : files) {
     if (!file->contents || file->writing) continue;
-    if (!file->sealed && env_.clock.mono() - file->written_at < kIdleAfter) continue;
+    if (!is_leaving_ && !file->sealed && env_.clock.mono() - file->written_at < kIdleAfter)
+      continue;
     const Contents::Verdict verdict = file->contents->judge(*watch.report);
     if (verdict == Contents::Verdict::drop && file->seal()) {
       // Proof: the source has reported each record that this node confirmed as dispatched.

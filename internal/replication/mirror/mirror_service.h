@@ -33,6 +33,9 @@ class Service {
   // that mirrored records of an earlier process do not raise their origin's mark.
   dispatch::CommitTarget& start(const ingress::Ingress& wal, dispatch::CommitTarget& target,
                                 dispatch::Options dispatch);
+  // Takes no more writes, and waits until the running sources have dispatched what it holds. A
+  // record that outlasts a stop of both nodes is stored by each.
+  Task<void> leave(Deadline deadline);
   Task<void> stop();
 
   // Returns 0 only if this node mirrors nothing.
@@ -55,6 +58,7 @@ class Service {
     std::string trouble;  // the last error that was logged
   };
 
+  Result<void> may_write() const;
   Task<http::Response> serve_write(std::string source, std::string body);
   Task<http::Response> serve_room();
   Task<void> open_store();
@@ -78,6 +82,8 @@ class Service {
   const ingress::Ingress* wal_ = nullptr;  // from start() on
   RemovalWatch removals_;
   Nanos repeats_until_ = Nanos::min();  // its mirrors may not have noticed this node's restart
+  bool is_leaving_ = false;
+  Event began_leaving_{env_};
   TaskGroup tasks_;
 };
 

@@ -227,14 +227,15 @@ Result<ConsumerOffer> offer_consumers(FileSystem& fs, const std::string& directo
 }
 
 Result<bool> restore_cursors(FileSystem& fs, const std::string& directory, Incarnation incarnation,
-                             const std::vector<fanout::FanoutCursor>& cursors) {
+                             const std::vector<fanout::FanoutCursor>& cursors, Restored which) {
   NARAD_TRY(const fanout::LinkRecords stored, stored_cursors(fs, directory, incarnation));
   bool any = false;
   for (const fanout::FanoutCursor& cursor : cursors) {
-    const auto same_link = [&](const fanout::FanoutCursor& own) {
-      return own.child == cursor.child && own.epoch == cursor.epoch;
+    const auto is_kept = [&](const fanout::FanoutCursor& own) {
+      return own.child == cursor.child && own.epoch == cursor.epoch &&
+             (which == Restored::missing || own.next >= cursor.next);
     };
-    if (std::ranges::any_of(stored.cursors, same_link)) continue;
+    if (std::ranges::any_of(stored.cursors, is_kept)) continue;
     NARAD_TRY(store_copied_cursor(fs, directory, incarnation, cursor));
     any = true;
   }

@@ -102,10 +102,13 @@ struct ConsumerOffer {
 Result<ConsumerOffer> offer_consumers(FileSystem& fs, const std::string& directory,
                                       Incarnation incarnation, Offset end, UnixMillis now);
 
-// Stores those of the cursors that the directory lacks, or has only in a damaged file. Returns
-// whether there were any. Blocking.
+enum class Restored : std::uint8_t {
+  missing,  // the cursors that the directory lacks, or has only in a damaged file
+  later,    // also those that are ahead of its own, which must not be copying
+};
+// Stores some of the cursors. Returns whether there were any. Blocking.
 Result<bool> restore_cursors(FileSystem& fs, const std::string& directory, Incarnation incarnation,
-                             const std::vector<fanout::FanoutCursor>& cursors);
+                             const std::vector<fanout::FanoutCursor>& cursors, Restored which);
 
 // Durably removes from the stored state everything about offsets at or above `from`. Call it before
 // those offsets can be given to other records. Returns true if it has also removed damaged acks.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/cluster/metastore/rules/replica_rules.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
@@ -105,6 +106,17 @@ bool Context::failed_recently(const TopicPartition& id) const {
   return found != failed_at_.end() && env.clock.mono() - found->second < kFailureMemory;
 }
 
+bool Context::was_silent_recently(const std::string& node) const {
+  const auto found = silent_at_.find(node);
+  return found != silent_at_.end() && env.clock.mono() - found->second < 2 * options.silence;
+}
+
+bool Context::can_spare_this_node(const Row& row, const std::string& topic) const {
+  return row && row->used && row->owner_node != node_id &&
+         !metastore::needs_replica_on(*row.view, row.view->topics.find(topic)->topic, *row, node_id,
+                                      {});
+}
+
 void Context::prune() {
   const metastore::ViewPtr view = metastore.view();
   std::erase_if(written_, [&](const auto& item) {
@@ -167,7 +179,12 @@ Task<std::vector<MemberAnswer>> Context::ask_in_sync(TopicPartition id, Row row,
   if (!slots.empty()) co_await calls.run();
   for (std::size_t i = 0; i < slots.size(); ++i) {
     const std::optional<Result<ReplicaState>>& answer = *slots[i];
-    if (answer && *answer) answers[i].state = answer->value();
+    if (answer && *answer) {
+      answers[i].state = answer->value();
+      silent_at_.erase(answers[i].replica.node);
+    } else {
+      silent_at_[answers[i].replica.node] = env.clock.mono();
+    }
   }
   co_return answers;
 }

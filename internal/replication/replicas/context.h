@@ -79,6 +79,13 @@ struct Row {
   const Assignment* operator->() const { return assignment; }
 };
 
+// How far the orderly stop of this node has got.
+enum class Stop : std::uint8_t {
+  none,
+  handing_over,  // it grants no lease
+  leaving,       // it follows only where the in-sync set cannot spare it
+};
+
 class Context {
  public:
   // The references must outlive the context.
@@ -128,6 +135,10 @@ class Context {
   // Remembers for some seconds that the partition's log could not be written on this node.
   void note_write_failure(const TopicPartition& id) { failed_at_[id] = env.clock.mono(); }
   bool failed_recently(const TopicPartition& id) const;
+  // Whether the node has failed to answer ask_in_sync() in the last seconds.
+  bool was_silent_recently(const std::string& node) const;
+  // Whether the in-sync set of the partition has enough members that work, without this node.
+  bool can_spare_this_node(const Row& row, const std::string& topic) const;
   // Forgets partitions that no longer need to be remembered.
   void prune();
 
@@ -171,6 +182,7 @@ class Context {
   HangWatch hangs;
   Event changed;  // notified when the first barrier has completed, and after each new view
   Stats stats;
+  Stop stop = Stop::none;
   // The closed partitions whose hand-over is being proposed. `changed` is notified of a removal.
   std::multiset<TopicPartition> given_away;
   // The partitions whose owner has withdrawn a tail. Their next epoch begins with a seal.
@@ -204,6 +216,7 @@ class Context {
   std::map<TopicPartition, Complete> complete_;
   std::size_t prune_complete_at_ = 0;  // its size
   std::map<TopicPartition, Nanos> failed_at_;
+  std::map<std::string, Nanos> silent_at_;  // by node
   std::map<std::string, Mutex> turns_;
 };
 

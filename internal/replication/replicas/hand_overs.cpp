@@ -38,11 +38,22 @@ class GivenAway {
   std::vector<std::multiset<TopicPartition>::iterator> marks_;
 };
 
+void add_change(std::vector<metastore::ChangeReplicas>& entries, metastore::ReplicaChange change) {
+  if (entries.empty() || entries.back().changes.size() == kChangesPerEntry) entries.emplace_back();
+  entries.back().changes.push_back(std::move(change));
+}
+
+// The caller's next look repeats what was refused.
+Task<void> propose_each(Context& context, std::vector<metastore::ChangeReplicas> entries) {
+  for (metastore::ChangeReplicas& entry : entries)
+    (void)co_await context.propose_all(std::move(entry));
+}
+
 }  // namespace
 
 Task<void> HandOvers::run() {
   while (!context_.started()) co_await context_.changed.wait();
-  while (!stopping_) {
+  while (!is_stopping()) {
     const metastore::Versions versions = context_.metastore.view()->versions;
     co_await carry_out(take_due(), "another replica is preferred");
     co_await advance_moves();
@@ -76,7 +87,7 @@ Task<void> HandOvers::advance_moves() {
   });
   // Whether a move has a step to take depends only on the metadata. A step may fail, though.
   step_due_ = !orders.empty() || !to_open.empty();
-  if (!stopping_) co_await carry_out(std::move(orders), "their replicas move");
+  if (!is_stopping()) co_await carry_out(std::move(orders), "their replicas move");
   for (const Order& order : to_open) {
     // After a failure, the next look tries again.
     (void)co_await context_.partitions.open(order.id, order.incarnation, storage::OpenFor::read);
@@ -117,9 +128,35 @@ std::vector<HandOvers::Order> HandOvers::take_due() {
 }
 
 Task<void> HandOvers::before_stop() {
-  stopping_ = true;
+  context_.stop = Stop::handing_over;
   if (!context_.started() || context_.metastore.leader().node.empty()) co_return;
   (void)co_await finishes_within(context_.env, 2 * context_.options.silence, give_all_away());
+  if (context_.metastore.leader().node.empty()) co_return;
+  context_.stop = Stop::leaving;
+  (void)co_await finishes_within(context_.env, context_.options.silence, leave_in_sync_sets());
+}
+
+// Otherwise two followers that restart first could drop the last owner, which alone knows of the
+// last leases and acks. The leader cannot drop a stopped node once the quorum has stopped.
+Task<void> HandOvers::leave_in_sync_sets() {
+  for (int round = 0; round < kStopRounds; ++round) {
+    const metastore::ViewPtr view = context_.metastore.view();
+    std::vector<metastore::ChangeReplicas> entries;
+    view->topics.for_each([&](const metastore::TopicRowPtr& topic) {
+      if (!topic->topic.replicated()) return;
+      for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
+        const Row row{view, &topic->assignments[p]};
+        const PartitionReplica* own = row->replica_on(context_.node_id);
+        if (own == nullptr || !row->is_in_sync(*own) ||
+            !context_.can_spare_this_node(row, topic->topic.name))
+          continue;
+        auto change = metastore::unchanged_replicas({topic->topic.name, PartitionId(p)}, *row);
+        std::erase(change.in_sync, *own);
+        add_change(entries, std::move(change));
+      }
+    });
+    co_await propose_each(context_, std::move(entries));
+  }
 }
 
 Task<void> HandOvers::give_all_away() {
@@ -148,20 +185,15 @@ Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why)
     if (open && order.successors.front().node != context_.node_id) {
       const auto owner = std::dynamic_pointer_cast<Owner>(open->role);
       if (!owner) continue;
-      owner->begin_hand_over(order.successors, stopping_);
+      owner->begin_hand_over(order.successors, is_stopping());
       owners.push_back(owner);
       continue;
     }
     if (order.successors.front().node != context_.node_id) closed.add(order.id);
-    if (entries.empty() || entries.back().changes.size() == kChangesPerEntry)
-      entries.emplace_back();
-    entries.back().changes.push_back(planned_hand_over(*context_.metastore.view(), order.id,
-                                                       order.successors.front(), stopping_));
+    add_change(entries, planned_hand_over(*context_.metastore.view(), order.id,
+                                          order.successors.front(), is_stopping()));
   }
-  for (metastore::ChangeReplicas& entry : entries) {
-    (void)co_await context_.propose_all(
-        std::move(entry));  // the next look repeats what was refused
-  }
+  co_await propose_each(context_, std::move(entries));
   closed.clear();
   for (const std::shared_ptr<Owner>& owner : owners) co_await owner->hand_over_ended();
 

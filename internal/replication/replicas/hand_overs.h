@@ -16,8 +16,9 @@ class HandOvers {
 
   // Runs until it is cancelled.
   Task<void> run();
-  // Gives away every partition that has a successor, and ends the work of run(). Returns within
-  // twice Options::silence. The leader reassigns what is left once the node has stopped.
+  // Gives away every partition that has a successor, leaves the in-sync sets that can spare this
+  // node, and ends the work of run(). Returns within three times Options::silence. The leader
+  // reassigns what is left once the node has stopped.
   Task<void> before_stop();
 
  private:
@@ -32,16 +33,17 @@ class HandOvers {
     Nanos since{0};
   };
 
+  bool is_stopping() const { return context_.stop != Stop::none; }
   std::vector<Order> take_due();
   Task<void> advance_moves();
   Task<void> give_all_away();
+  Task<void> leave_in_sync_sets();
   Task<void> carry_out(std::vector<Order> orders, std::string_view why);
 
   Context& context_;
   std::map<TopicPartition, Waiting> waiting_;
   bool any_move_ = false;  // among the partitions that this node owns
   bool step_due_ = false;  // of such a move, at the last look
-  bool stopping_ = false;
 };
 
 }  // namespace narad::replication

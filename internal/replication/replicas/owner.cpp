@@ -31,7 +31,6 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
       capture_(context.env, opened),
       lacks_acks_(doubt_leases() || delivery_->stats().state_unreadable_total > 0 ||
                   context.lacking_acks.contains(id_)),
-      doubts_consumers_(lacks_acks_ || !context.is_complete(id_, own_state())),
       decide_(context.env),
       news_(context.env),
       activity_(context.env),
@@ -46,7 +45,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
   tasks_.spawn("replica owner", run());
   tasks_.spawn("replica owner: watch", watch());
   tasks_.spawn("replica owner: consumer state", capture_consumers());
-  if (lacks_acks_) tasks_.spawn("replica owner: await acks", await_acks());
+  begin_collection();
   if (context_.given_away.contains(id_)) {
     // The successor would not learn of a lease or a settlement.
     core_.set_handing(Handing::settling);
@@ -58,6 +57,7 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
 
 Task<void> Owner::stop() {
   if (std::exchange(stopped_, true)) co_return;
+  keep_granted_leases();
   core_.refuse(core_.refusal());  // for leases and purges too
   refuse_commits(
       Error(refusal_code(), cat("partition ", to_string(id_), " is closing on this node")));
@@ -101,13 +101,17 @@ OwnLog Owner::own_log() const {
 }
 
 void Owner::describe(storage::Standing& standing) const {
-  standing.handing_over = core_.handing() != Handing::no;
+  standing.handing_over =
+      core_.handing() >= Handing::settling || context_.stop >= Stop::handing_over;
   standing.hung = context_.hangs.doubts_ownership();
-  standing.lacks_acks = lacks_acks_;
-  standing.doubts_consumers = doubts_consumers_;
+  standing.collecting = withholds_;
+  standing.awaited = why_consumers_wait();
 }
 
-bool Owner::busy() const { return changing_disks_ || core_.busy(own_log()); }
+// Its marker would tell the next opening that this one has collected.
+bool Owner::busy() const {
+  return changing_disks_ || (withholds_ && has_led_) || core_.busy(own_log());
+}
 
 Task<Result<void>> Owner::wait_until_shared() {
   while (!stopped_ && core_.refusal().empty() && !log_->accepts_commits())
@@ -209,13 +213,13 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
   const Takeover takeover = decide_takeover(
       *row, row.min_in_sync, own_state(), std::min(completeness, completeness_of_leases(others)),
       others, static_cast<std::size_t>(spares), has_withdrawn);
+  note_answers(others);
   const Error silent(Errc::unavailable,
                      cat("its in-sync replica on ", nodes_of(takeover.members),
                          " does not answer, and may hold records that the owner lacks"));
   switch (takeover.step) {
     case Takeover::Step::hand_over: {
-      NARAD_CO_TRY(co_await context_.hand_over(id_, row, takeover.members.front(), false,
-                                               "its log is further ahead"));
+      NARAD_CO_TRY(co_await give_to_longer_log(row, takeover.members.front()));
       co_return false;
     }
     case Takeover::Step::wait:
@@ -232,6 +236,7 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
       break;
   }
   core_.on_compared();
+  collection_.may_pass = collection_.may_pass || !silent_.empty();
   for (const MemberAnswer& other : others) {
     if (other.state && other.state->leases) take_lease_offer(other.replica, *other.state->leases);
   }
@@ -255,7 +260,8 @@ Task<void> Owner::lead() {
   core_.begin_epoch(*row, row.min_in_sync);
   senders_ = std::make_unique<TaskGroup>(context_.env);
   for (std::size_t i = 0; i < core_.followers(); ++i) senders_->spawn("replica sender", send_to(i));
-  senders_->spawn("replica owner: leases", begin_leases());
+  led_since_ = context_.env.clock.mono();
+  if (leases_.has_begun()) begin_journal();
   update();
   for (; row && core_.leads(*row); row = current()) {
     if (core_.on_row(*row)) {

@@ -5,9 +5,9 @@
 // nothing but the markers. Runs on the node's loop. See docs/internals/replication.md.
 //
 // owner.cpp has the epochs and the proposals, owner_sending.cpp the calls to the followers,
-// owner_consumers.cpp the consumer state, owner_leases.cpp the journal of leases,
-// owner_hand_over.cpp the planned change of owner, owner_space.cpp its answers to full disks, and
-// owner_move.cpp its part in a move.
+// owner_consumers.cpp the consumer state, owner_collection.cpp the wait for that of the other
+// replicas, owner_leases.cpp the journal of leases, owner_hand_over.cpp the planned change of
+// owner, owner_space.cpp its answers to full disks, and owner_move.cpp its part in a move.
 #include <deque>
 #include <memory>
 #include <optional>
@@ -15,6 +15,7 @@
 
 #include "internal/core/wire/move_messages.h"
 #include "internal/replication/replicas/chunk_window.h"
+#include "internal/replication/replicas/collection.h"
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/context.h"
 #include "internal/replication/replicas/disk_copy.h"
@@ -38,7 +39,7 @@ class Owner final : public storage::ReplicaRole,
   Task<Result<void>> wait_until_shared() override;
   Task<Result<void>> share_consumers(Nanos timeout) override;
   void describe(storage::Standing& standing) const override;
-  Task<void> gather_consumers() override;
+  Task<void> await_serving() override;
   bool is_collecting() const override;
   Task<void> await_collection(Deadline deadline) override;
   std::string why_waiting() const override { return core_.refusal(); }
@@ -108,10 +109,12 @@ class Owner final : public storage::ReplicaRole,
   Task<void> withdraw(seglog::Position from);
 
   Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
-  // Lets consumers settle their leases, and then holds commits, until resume_serving().
+  // Lets copies end and consumers settle their leases, and then holds commits, until
+  // resume_serving().
   Task<void> suspend_serving();
   void resume_serving();
   Task<void> await_hand_over();
+  Task<Result<void>> give_to_longer_log(Row row, PartitionReplica successor);
   // Whether no write is running in the row's epoch, and the last acks have been captured.
   bool is_quiet(const Assignment& row) const;
 
@@ -137,19 +140,27 @@ class Owner final : public storage::ReplicaRole,
   Task<Result<seglog::Chunk>> read_older(seglog::Position from, std::uint64_t bytes_max);
   std::optional<seglog::Chunk> recent_from(seglog::Position from) const;
   Task<void> capture_consumers();
-  // Whether the followers may answer soon.
-  bool can_reach_followers() const;
   // Returns true once the core has a copy with all changes so far.
   Task<bool> capture_now(Deadline deadline);
   // Takes the consumer state that a follower has offered.
   void take_offer(const PartitionReplica& from, std::string_view bytes);
-  // Withholds leases until a follower has replaced the damaged consumer state, for a limited time.
-  Task<void> await_acks();
   Task<void> merge_offers();
   Task<void> merge(ConsumerCopy offer);
 
-  // Lets the journal write in this epoch, once the followers have offered theirs.
-  Task<void> begin_leases();
+  Knowledge knowledge_at_open() const;
+  void begin_collection();
+  void note_answers(const std::vector<MemberAnswer>& others);
+  Collection collection_now(const Row& row, Nanos began) const;
+  Task<void> collect();
+  void begin_serving();
+  std::optional<Error> why_consumers_wait() const;
+  bool may_begin_journal() const;
+  // Lets the journal write in the current epoch, with or without its marker.
+  void begin_journal();
+  Task<void> store_changes();
+  // Call before this owner leaves. It may have served while it was still collecting.
+  void keep_granted_leases();
+
   void add_leases(std::size_t follower, AppendCall& call);
   void take_lease_offer(const PartitionReplica& from, const HeldLeases& held);
   delivery::LeaseVersion confirmed_leases() const;
@@ -189,7 +200,12 @@ class Owner final : public storage::ReplicaRole,
   int awaiting_capture_ = 0;         // calls of capture_now()
   std::deque<ConsumerCopy> offers_;  // that wait to be merged
   bool lacks_acks_;                  // its own consumer state was damaged
-  bool doubts_consumers_;
+
+  Collection collection_;                 // what collection_now() cannot read elsewhere
+  std::vector<PartitionReplica> silent_;  // when the members were last asked for their logs
+  Nanos led_since_{0};
+  bool withholds_ = false;  // leases and settlements, until it has collected
+  bool is_stuck_ = false;   // requests need not wait for that
 
   Event decide_;       // wakes run()
   Event news_;         // wakes the senders

@@ -60,54 +60,21 @@ Task<Result<void>> Owner::share_consumers(Nanos timeout) {
                       core_.refusal().empty() ? "" : ": ", core_.refusal()));
 }
 
+// Commits may be refused for one follower while another, which may take over, still works.
 Task<void> Owner::flush(Deadline deadline) {
+  keep_granted_leases();
   stored_leases_.seal();
   (void)co_await capture_now(deadline);
   core_.demand_storage(core_.consumers_version());
   news_.notify_all();
-  if (leases_.is_awaited()) (void)co_await leases_.commit(deadline);
-  (void)co_await progress_.wait_until(deadline, [&] { return stopped_ || !busy(); });
+  (void)co_await progress_.wait_until(deadline, [&] {
+    return stopped_ ||
+           (core_.handing() == Handing::no && !changing_disks_ &&
+            !(leases_.is_awaited() && leases_.has_work()) && !core_.owes_followers(own_log()));
+  });
 }
 
 // ---- merging -----------------------------------------------------------------------------------
-
-bool Owner::can_reach_followers() const {
-  return current() && !stopped_ && core_.refusal().empty() &&
-         !context_.metastore.leader().node.empty();
-}
-
-Task<void> Owner::gather_consumers() {
-  (void)co_await progress_.wait_until(
-      Deadline::after(context_.env, context_.options.silence),
-      [this] { return !can_reach_followers() || core_.consumers_gathered(*current()); });
-  doubts_consumers_ = false;
-}
-
-// The journal begins once the followers have offered their state.
-bool Owner::is_collecting() const {
-  return lacks_acks_ || log_->hwm() < end_at_open_ || (!has_led_before_ && !leases_.has_begun());
-}
-
-Task<void> Owner::await_collection(Deadline deadline) {
-  (void)co_await progress_.wait_until(
-      deadline, [this] { return !is_collecting() || !can_reach_followers(); });
-}
-
-// Without the acks, the whole partition is delivered again. That is worth a wait for an election or
-// for a follower's restart.
-Task<void> Owner::await_acks() {
-  const Deadline deadline = Deadline::after(context_.env, 20 * context_.options.silence);
-  while (!deadline.passed(context_.env)) {
-    if (const Row row = current(); row && core_.consumers_gathered(*row) && core_.refusal().empty())
-      break;
-    (void)co_await progress_.wait_for(
-        std::min(deadline.left(context_.env), context_.options.silence));
-  }
-  lacks_acks_ = false;
-  context_.lacking_acks.erase(id_);
-  progress_.notify_all();
-  context_.partitions.wake_topic(id_.topic);
-}
 
 void Owner::take_offer(const PartitionReplica& from, std::string_view bytes) {
   if (bytes.empty()) return;
@@ -149,8 +116,9 @@ Task<void> Owner::merge(ConsumerCopy offer) {
   });
   if (!offer.cursors.empty()) {
     auto job = [&fs = context_.env.fs, directory = log_->directory(), parent = incarnation_,
-                cursors = std::move(offer.cursors)] {
-      return restore_cursors(fs, directory, parent, cursors);
+                cursors = std::move(offer.cursors),
+                which = withholds_ ? Restored::later : Restored::missing] {
+      return restore_cursors(fs, directory, parent, cursors, which);
     };
     const auto restored = co_await blocking(context_.env, "restore cursors", std::move(job));
     if (restored && restored.value()) {

@@ -328,9 +328,10 @@ bool OwnerCore::consumers_stored(const Assignment& row, std::uint64_t version) c
   return members == row.in_sync.size();
 }
 
-bool OwnerCore::consumers_gathered(const Assignment& row) const {
+bool OwnerCore::consumers_gathered(const Assignment& row, Members members) const {
   for (std::size_t i = 0; i < followers(); ++i) {
-    const bool awaited = row.is_in_sync(follower(i).replica) && !follower(i).failing;
+    const bool awaited =
+        row.is_in_sync(follower(i).replica) && (members == Members::all || !follower(i).failing);
     if (awaited && !current().links[i].has_offered) return false;
   }
   return epoch_ && !merging_;
@@ -393,9 +394,19 @@ bool OwnerCore::has_everything(std::size_t i, const OwnLog& log) const {
          link.consumers == consumers_version_;
 }
 
+bool OwnerCore::members_have_everything(const Assignment& row, const OwnLog& log) const {
+  for (std::size_t i = 0; i < followers(); ++i) {
+    if (row.is_in_sync(follower(i).replica) && !follower(i).failing && !has_everything(i, log))
+      return false;
+  }
+  return true;
+}
+
 bool OwnerCore::busy(const OwnLog& log) const {
-  if (handing_ != Handing::no) return true;
-  if (!refusal_.empty()) return false;
+  return handing_ != Handing::no || (refusal_.empty() && owes_followers(log));
+}
+
+bool OwnerCore::owes_followers(const OwnLog& log) const {
   for (std::size_t i = 0; i < followers(); ++i) {
     if (!follower(i).failing && end_of(i) != log.sent_end()) return true;
     if (!follower(i).failing && follower(i).leases < log.leases) return true;

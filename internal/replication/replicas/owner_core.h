@@ -37,6 +37,7 @@ struct OwnLog {
 // The steps of a planned change of the owner, or of its disk.
 enum class Handing : std::uint8_t {
   no,
+  copying,   // the running copies to other topics are awaited
   settling,  // no new lease is granted
   flushing,  // commits are held too
 };
@@ -163,8 +164,9 @@ class OwnerCore {
   // No follower is sent a copy before it has offered its own, nor while an offer is being merged.
   void set_merging(bool merging) { merging_ = merging; }
   bool has_offered(std::size_t i) const { return current().links[i].has_offered; }
-  // Whether the offers of all working members of the in-sync set have been merged.
-  bool consumers_gathered(const Assignment& row) const;
+  // Whether the offers of these members of the in-sync set have been merged.
+  enum class Members : std::uint8_t { working, all };
+  bool consumers_gathered(const Assignment& row, Members members) const;
 
   // ---- Delays. Time before `awake_since` does not count, because the process hung.
 
@@ -187,7 +189,11 @@ class OwnerCore {
   // Whether the follower has the whole log, knows that it is committed, and has the last copy of
   // the consumer state.
   bool has_everything(std::size_t i, const OwnLog& log) const;
-  // Whether a hand-over is running, or a working follower lacks something that it could be sent.
+  // The same for all working members of the in-sync set.
+  bool members_have_everything(const Assignment& row, const OwnLog& log) const;
+  // Whether a working follower lacks something that it could be sent.
+  bool owes_followers(const OwnLog& log) const;
+  // Whether that is so while commits are accepted, or a hand-over is running.
   bool busy(const OwnLog& log) const;
 
   void check_invariants() const;

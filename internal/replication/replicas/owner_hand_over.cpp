@@ -20,7 +20,7 @@ void Owner::begin_hand_over(std::vector<PartitionReplica> successors, bool leave
   if (stopped_ || core_.handing() != Handing::no || !row || !row->used || !core_.refusal().empty())
     return;
   if (core_.epoch() && !core_.first_responsive(successors)) return;
-  core_.set_handing(Handing::settling);
+  core_.set_handing(Handing::copying);
   tasks_.spawn("replica owner: hand over", hand_over(std::move(successors), leave));
 }
 
@@ -29,7 +29,10 @@ Task<void> Owner::hand_over_ended() {
 }
 
 Task<void> Owner::suspend_serving() {
-  (void)co_await delivery_->wait_for_leases(Deadline::after(context_.env, kLeaseSettling));
+  const auto no_copies = co_await context_.partitions.copy_gate().close(id_);
+  core_.set_handing(Handing::settling);
+  if (!withholds_)
+    (void)co_await delivery_->wait_for_leases(Deadline::after(context_.env, kLeaseSettling));
   core_.set_handing(Handing::flushing);
   hold_commits();
   stored_leases_.seal();
@@ -51,6 +54,20 @@ Task<void> Owner::await_hand_over() {
   resume_serving();
 }
 
+// Closing stores the consumer state, and the successor collects it from this node.
+Task<Result<void>> Owner::give_to_longer_log(Row row, PartitionReplica successor) {
+  const bool suspends = core_.handing() == Handing::no;
+  if (suspends) {
+    core_.set_handing(Handing::copying);
+    co_await suspend_serving();
+    keep_granted_leases();
+  }
+  const Result<void> given = co_await context_.hand_over(id_, std::move(row), std::move(successor),
+                                                         false, "its log is further ahead");
+  if (suspends && current()) resume_serving();
+  co_return given;
+}
+
 bool Owner::is_quiet(const Assignment& row) const {
   return core_.epoch() == row.owner_epoch && !log_->writing_since() && capture_.is_current() &&
          leases_.has_begun() && (!leases_.is_awaited() || leases_.all_committed());
@@ -60,17 +77,21 @@ Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave
   Env& env = context_.env;
   co_await suspend_serving();
   const Deadline deadline = Deadline::after(env, context_.options.silence);
+  // The successor may stop before it has passed the state on, but a slow third replica is no reason
+  // to give up.
+  const Deadline for_all = Deadline::after(env, context_.options.silence / 2);
   while (core_.refusal().empty() && !deadline.passed(env)) {
     const std::optional<std::size_t> successor = core_.first_responsive(successors);
     if (core_.epoch() && !successor) break;
     if (const Row row = current();
-        row && successor && is_quiet(*row) && core_.has_everything(*successor, own_log())) {
+        row && successor && is_quiet(*row) && core_.has_everything(*successor, own_log()) &&
+        (for_all.passed(env) || core_.members_have_everything(*row, own_log()))) {
       const PartitionReplica& replica = core_.follower(*successor).replica;
       auto proposal = context_.propose(planned_hand_over(*row.view, id_, replica, leave));
       (void)co_await with_timeout(env, context_.options.silence, std::move(proposal));
       break;
     }
-    (void)co_await progress_.wait_for(deadline.left(env));
+    (void)co_await progress_.wait_for((for_all.passed(env) ? deadline : for_all).left(env));
   }
   resume_serving();
 }

@@ -5,8 +5,6 @@
 
 #include "internal/replication/replicas/owner.h"
 
-#include "internal/storage/partitions/replicated_state.h"
-
 namespace narad::replication {
 
 delivery::LeaseVersion Owner::confirmed_leases() const {
@@ -32,24 +30,6 @@ Completeness Owner::completeness_of_leases(const std::vector<MemberAnswer>& othe
     return any_has_sound_leases(others) ? Completeness::unknown : Completeness::suspect;
   const bool has_confirmed = confirmed_leases().sequence != 0;
   return has_confirmed ? Completeness::proven : Completeness::unknown;
-}
-
-Task<void> Owner::begin_leases() {
-  const RaftIndex epoch = core_.epoch().value_or(RaftIndex(0));
-  // The wait must end: commits may be refused until a follower is admitted, which needs the
-  // journal.
-  const Deadline deadline =
-      Deadline::after(context_.env, (lacks_acks_ ? 20 : 2) * context_.options.silence);
-  while (!leases_.has_begun() && !deadline.passed(context_.env)) {
-    if (const Row row = current(); row && core_.consumers_gathered(*row) && core_.refusal().empty())
-      break;
-    (void)co_await progress_.wait_for(deadline.left(context_.env));
-  }
-  stored_leases_.begin_epoch(epoch.value());
-  progress_.notify_all();
-  // Each owner inherits the changes in the journal, so they would add up.
-  if (stored_leases_.changes().size() < delivery::StoredLeases::kChangesMax) co_return;
-  (void)co_await storage::store_everything(*delivery_, this, 2 * context_.options.silence);
 }
 
 void Owner::leases_writing() {

@@ -107,7 +107,7 @@ Task<Result<void>> Owner::change_disk(std::string disk) {
   if (core_.handing() != Handing::no || !core_.refusal().empty()) {
     co_return Error(Errc::unavailable, "the partition takes no commits at the moment");
   }
-  core_.set_handing(Handing::settling);
+  core_.set_handing(Handing::copying);
   co_await suspend_serving();
   const Result<void> switched = co_await switch_to(copy);
   resume_serving();

@@ -35,17 +35,20 @@ Result<bool> may_serve(Purpose purpose, const Standing& standing) {
   if (purpose == Purpose::commit) return unless_moved(move);
   if (purpose == Purpose::settle || purpose == Purpose::settle_stored) {
     if (move != MoveState::open && move != MoveState::frozen) return unless_moved(move);
-    if (standing.sealed || (move == MoveState::frozen && purpose == Purpose::settle_stored))
+    if (standing.awaited) return *standing.awaited;
+    if (standing.collecting || standing.sealed ||
+        (move == MoveState::frozen && purpose == Purpose::settle_stored))
       return changing_owner();
     return true;
   }
   // It must not look empty meanwhile.
   if (standing.rebuilding) return store_failure(kRebuildingText).with_reason(kRebuilding);
   if (purpose == Purpose::inspect || purpose == Purpose::read) return true;
+  if (standing.awaited && purpose != Purpose::dead_letter) return *standing.awaited;
 
   // Otherwise the next owner might not learn of the lease or the change.
   const bool stays = move == MoveState::open && !standing.replaced && !standing.handing_over &&
-                     !standing.hung && !standing.lacks_acks;
+                     !standing.hung && !standing.collecting;
   if (purpose == Purpose::change) return stays ? Result<bool>(true) : changing_owner();
   // Unlike a freeze, the wait for a first leader may take long.
   if (move == MoveState::gone || (move == MoveState::unconfirmed && !standing.has_leader))
@@ -57,7 +60,7 @@ Result<bool> may_serve(Purpose purpose, const Standing& standing) {
 }
 
 bool awaits_consumers(Purpose purpose, const Standing& standing) {
-  return standing.doubts_consumers && purpose != Purpose::commit && purpose != Purpose::read;
+  return standing.collecting && purpose != Purpose::commit && purpose != Purpose::read;
 }
 
 bool is_being_rebuilt(const Assignment& row, Offset end) {

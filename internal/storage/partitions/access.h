@@ -19,7 +19,7 @@ enum class Purpose : std::uint8_t {
   dead_letter,    // lease exhausted records
   settle,         // end or extend a lease in memory
   settle_stored,  // the same for a stored lease, which a freeze has listed for the next owner
-  change,         // settle or reschedule records without a lease
+  change,         // settle or reschedule records without a lease, or begin to copy them
   inspect,        // read records with their states
   read,           // read records by their offsets, or statistics
 };
@@ -36,10 +36,10 @@ struct Standing {
   MoveState move = MoveState::open;
   bool has_leader = true;     // this node has caught up with a leader since it started
   bool replaced = false;      // the ownership under which it was opened has ended
-  bool handing_over = false;  // a follower is about to become the owner
+  bool handing_over = false;  // a follower is about to become the owner, or this node stops
   bool hung = false;  // the process hung for so long that another node may have become the owner
-  bool lacks_acks = false;  // its consumer state was damaged, and no follower has replaced it yet
-  bool doubts_consumers = false;  // a follower may have a better consumer state
+  bool collecting = false;            // another replica may have a later consumer state
+  std::optional<Error> awaited = {};  // why that will last
   bool sealed = false;  // its leases are in a final entry of the journal, for the next owner
   // It is ordered and has lost its leases, so consumers may still hold its keys.
   std::optional<Error> blocked = {};
@@ -59,7 +59,7 @@ inline constexpr std::string_view kRebuildingText =
 // Returns false only for the two kinds of lease: the partition then has no record to give, and
 // wakes its consumers when that changes. Errors: not_owner (find the owner again) and unavailable.
 Result<bool> may_serve(Purpose purpose, const Standing& standing);
-// Whether the request first waits for ReplicaRole::gather_consumers().
+// Whether the request first waits for ReplicaRole::await_serving().
 bool awaits_consumers(Purpose purpose, const Standing& standing);
 // The errors for a partition that has another owner, and for one that may have another soon.
 Error new_owner();

@@ -652,6 +652,13 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   return config;
 }
 
+Result<CopyGuard> Partitions::begin_copy(Pin source, const Standing& standing) {
+  NARAD_TRY(may_serve(Purpose::change, standing));
+  CopyGate::Hold hold = copy_gate_.enter(source->id);
+  if (!hold) return changing_owner();
+  return CopyGuard{std::move(source), std::move(hold)};
+}
+
 void Partitions::leave_service() {
   in_service_ = false;
   for (const auto& opened : open_now()) opened->delivery->stored_leases().update_expiry();

@@ -24,6 +24,7 @@
 #include "internal/storage/delivery/delivery.h"
 #include "internal/storage/partition_log/partition.h"
 #include "internal/storage/partitions/access.h"
+#include "internal/storage/partitions/copy_gate.h"
 #include "internal/storage/partitions/disk_health.h"
 #include "internal/storage/partitions/topic_lock.h"
 #include "internal/storage/partitions/trusted_clock.h"
@@ -55,8 +56,8 @@ class ReplicaRole {
   virtual Task<Result<void>> share_consumers(Nanos timeout) { co_return ok(); }
   // Sets the fields of `standing` that an owner knows.
   virtual void describe(Standing& standing) const {}
-  // Waits briefly until the owner has taken over the consumer state of its followers.
-  virtual Task<void> gather_consumers() { co_return; }
+  // Waits briefly for the end of Standing::collecting.
+  virtual Task<void> await_serving() { co_return; }
   // Whether a new owner has yet to learn from its followers what is committed, settled and leased.
   virtual bool is_collecting() const { return false; }
   // Waits until it has, unless it cannot reach them.
@@ -116,6 +117,12 @@ class [[nodiscard]] Pin {
   const Clock* clock_ = nullptr;
 };
 
+// Held by a copy to another topic until its source has recorded it. It keeps the source open.
+struct CopyGuard {
+  Pin source;
+  CopyGate::Hold hold;
+};
+
 struct PartitionsOptions {
   std::string node_id;
   seglog::Knobs log;
@@ -133,8 +140,9 @@ struct PartitionsOptions {
   std::function<bool(OriginId, Sequence)> dispatched;  // PartitionOptions::dispatched
   // Returns the commit gate for the ownership in the assignment. Empty: partitions have no gate.
   std::function<std::shared_ptr<CommitGate>(const TopicPartition&, const Assignment&)> gate;
-  Nanos ack_sync_interval = delivery::kJournalTick;  // DeliveryConfig::journal_tick
-  DiskTimer timed;                                   // PartitionOptions::timed
+  Nanos copy_patience = std::chrono::milliseconds(1500);  // see CopyGate
+  Nanos ack_sync_interval = delivery::kJournalTick;       // DeliveryConfig::journal_tick
+  DiskTimer timed;                                        // PartitionOptions::timed
   SegmentRepair repair;  // PartitionOptions::repair, for replicated partitions
   // Returns PartitionOptions::remote for the log that the applied state names. May be empty.
   std::function<std::shared_ptr<RemoteRecords>(const TopicPartition&)> remote;
@@ -221,6 +229,9 @@ class Partitions {
   ClockSetback clock_setback() const {
     return options_.clock != nullptr ? options_.clock->setback() : ClockSetback();
   }
+  CopyGate& copy_gate() { return copy_gate_; }
+  // Errors: those of may_serve(), and not_owner while the gate is closed.
+  Result<CopyGuard> begin_copy(Pin source, const Standing& standing);
   ConfirmedLeases& confirmed_leases() { return *confirmed_leases_; }
   const std::shared_ptr<PaddingBudget>& padding() const { return padding_; }
   // Waits until the cluster's feature level allows files to be padded, and lets them.
@@ -456,6 +467,7 @@ class Partitions {
   bool closing_ = false;
   bool in_service_ = true;
   Event confirmed_{env_};
+  CopyGate copy_gate_{env_, options_.copy_patience};
   std::function<void(const TopicPartition&)> on_exhausted_;
   Shield shield_;
 };

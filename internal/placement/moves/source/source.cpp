@@ -423,6 +423,8 @@ Task<Result<void>> Source::Impl::propose_arm(EntryPtr entry, FreezeAttempt attem
 }
 
 Task<Result<wire::FreezeAnswer>> Source::Impl::arm(MoveRef move) {
+  NARAD_CO_TRY(owned(move));
+  const auto no_copies = co_await partitions->finish_copies(move.partition);
   NARAD_CO_TRY(EntryPtr entry, owned(move));
   NARAD_CO_TRY(FreezeAttempt attempt, entry->gate.ask(move.move_id, knows(move)));
   act(entry);

@@ -46,6 +46,8 @@ class SourcePartitions {
   virtual Task<Result<SegmentDigests>> digests(MoveRef move, Offset base) = 0;
   // Returns the partition's size and write rate, which are 0 if it is not open.
   virtual wire::SourceStatus status(const TopicPartition& partition) = 0;
+  // See storage::CopyGate::close().
+  virtual Task<std::shared_ptr<const void>> finish_copies(TopicPartition partition) = 0;
   // Waits up to `at_most` for the partition's message leases to end. Returns at once if it is not
   // open.
   virtual Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) = 0;

@@ -85,6 +85,8 @@ class LeaseJournal {
   std::uint64_t written_in(std::uint64_t epoch) const;
   // Returns the last entry of that epoch, if it is not durable yet. Followers may be sent it.
   std::optional<std::uint64_t> unsynced_in(std::uint64_t epoch) const;
+  // Whether an operation has yet to be written.
+  bool has_work() const { return begun_ && (dirty_ || unsynced_); }
   bool has_unsynced_entry() const { return unsynced_.has_value(); }
   // While a write is slow, makes the operations since its start an unsynced entry, so that a disk
   // that hangs keeps no lease from the followers. Returns whether there is a new entry.
@@ -102,7 +104,6 @@ class LeaseJournal {
   std::uint64_t committed() const { return options_.replicated ? confirmed_ : version_.sequence; }
   std::optional<Error> obstacle() const { return refusal_ ? refusal_ : failure_; }
   Error late() const;
-  bool has_work() const { return begun_ && (dirty_ || unsynced_); }
   Task<void> run();
   // Adds the collected operations to bytes_, or replaces those with the whole state.
   void end_entry();

@@ -290,8 +290,14 @@ void StoredLeases::note_consumer() {
   if (std::exchange(consumers_, Consumers::assumed_back) == Consumers::awaited) update_expiry();
 }
 
+void StoredLeases::set_collecting(bool collecting) {
+  collecting_ = collecting;
+  update_expiry();
+}
+
 void StoredLeases::update_expiry() {
-  const bool suspends = is_sealed() || !is_in_service() || consumers_ == Consumers::awaited ||
+  const bool suspends = is_sealed() || collecting_ || !is_in_service() ||
+                        consumers_ == Consumers::awaited ||
                         (!grants_unstored() && !journal_.is_ready());
   if (state_.closing || table_.is_expiry_suspended() == suspends) return;
   if (suspends) {

@@ -41,6 +41,8 @@ class StoredLeases {
   // back. No lease then expires until note_consumer(), or for kConsumerWait.
   void wait_for_consumer();
   void note_consumer();
+  // Says whether the owner refuses settlements until it has the state of the other replicas.
+  void set_collecting(bool collecting);
 
   // ---- A planned change of owner
 
@@ -158,6 +160,7 @@ class StoredLeases {
   Consumers consumers_ = Consumers::none_yet;
   std::optional<Nanos> clock_offset_;  // of the wall clock from the monotonic one
   bool may_be_misdated_ = false;
+  bool collecting_ = false;
   bool suspect_ = false;
   bool urgent_ = false;
   WindowMarks window_;

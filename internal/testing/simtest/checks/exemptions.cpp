@@ -14,9 +14,6 @@ using enum Moment::Of;
 // The time that the nodes get, after a fault has ended, to learn who owns each partition.
 constexpr Time kAftermath = 3s;
 
-// A known finding may need no fault.
-constexpr unsigned kNoCause = 0;
-
 constexpr std::uint32_t kOfLeases = kLeaseHolds | kNoUnknownLease | kSettlementHolds | kLimitsHold |
                                     kNoFailureAdded | kFailuresKept | kWaitHolds;
 
@@ -48,14 +45,6 @@ constexpr BreachRule kExemptions[] = {
      without_window, kNodeFailure, kReplicaOnPath, copy, 2s},
     {"a repeated carry", "operate/disks.md", "A crash meanwhile can duplicate them", kStoredOnce,
      without_window, kNodeFailure, kOwner, carry, 0s},
-};
-
-constexpr BreachRule kKnownFindings[] = {
-    {"an orderly stop forgets leases and acks", "", "", kOfLeases, unordered, kOrderlyStop, kOwner,
-     change, 2s},
-    {"an orderly stop repeats a message that has not reached its partition", "", "", kStoredOnce,
-     without_window, kOrderlyStop, kEntrance | kReplicaOnPath, produce, 6s},
-    {"a hand-over repeats a copy", "", "", kStoredOnce, without_window, kNoCause, 0, copy, 0s},
 };
 
 bool intersect(const PartitionSet& a, const PartitionSet& b) {
@@ -102,7 +91,7 @@ std::string_view to_string(Promise promise) {
 
 std::span<const BreachRule> exemptions() { return kExemptions; }
 
-std::span<const BreachRule> known_findings() { return kKnownFindings; }
+std::span<const BreachRule> known_findings() { return {}; }
 
 const BreachRule* find_rule(std::span<const BreachRule> rules, const Breach& breach,
                             std::span<const Incident> incidents) {
@@ -113,9 +102,7 @@ const BreachRule* find_rule(std::span<const BreachRule> rules, const Breach& bre
          (rule.moment == produce ? breach.first_has_window : breach.has_window)))
       continue;
     const auto applies = [&](const Incident& fault) { return has_struck(rule, fault, breach); };
-    if (rule.causes == kNoCause ? std::ranges::count(breach.moments, rule.moment, &Moment::of) > 0
-                                : std::ranges::any_of(incidents, applies))
-      return &rule;
+    if (std::ranges::any_of(incidents, applies)) return &rule;
   }
   return nullptr;
 }

@@ -1,0 +1,33 @@
+#include "internal/replication/replicas/collection.h"
+
+namespace narad::replication {
+namespace {
+
+// Without the acks, the whole partition is delivered again. That is worth a wait for an election or
+// for a follower's restart.
+constexpr int kSilencesForLostState = 20;
+
+bool passes_silent(const Collection& c) { return c.may_pass || c.knowledge != Knowledge::none; }
+
+}  // namespace
+
+bool is_complete(const Collection& c, Collection::Time silence) {
+  if (c.in_epoch && c.has_all) return true;
+  const bool is_patient = c.age < kSilencesForLostState * silence;
+  if (c.is_damaged && is_patient) return false;
+  if (!passes_silent(c)) return c.all_answer && (c.is_hindered || (!is_patient && c.has_leader));
+  // The wait must end: commits may be refused until a follower is admitted, which needs the
+  // journal of leases.
+  if (c.in_epoch) return c.has_working || c.epoch_age >= 2 * silence;
+  return c.refuses_commits || !c.has_leader;
+}
+
+Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence) {
+  if (c.knowledge == Knowledge::none) return Collection::Time::max();
+  if (c.is_damaged) return kSilencesForLostState * silence;
+  if (c.knowledge == Knowledge::current || c.one_is_silent) return {};
+  // That is enough for one exchange, and adds little to a failover.
+  return c.knowledge == Knowledge::followed ? silence / 8 : silence;
+}
+
+}  // namespace narad::replication

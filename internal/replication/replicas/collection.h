@@ -1,0 +1,44 @@
+#pragma once
+// Decides when an owner has collected the consumer state of the other members of the in-sync set,
+// and whether its consumers wait for that. Pure. See docs/internals/replication.md.
+#include <chrono>
+#include <cstdint>
+
+namespace narad::replication {
+
+// What an owner knows about its own consumer state when it opens a partition.
+enum class Knowledge : std::uint8_t {
+  none,      // an earlier owner may have served while this process was not running
+  served,    // an earlier process of this node has served under this ownership
+  followed,  // this process has seen the log complete, so an owner that left has flushed to it
+  current,   // both
+};
+
+struct Collection {
+  using Time = std::chrono::nanoseconds;
+
+  Knowledge knowledge = Knowledge::none;
+  bool is_damaged = false;  // its own state
+  // The owner has served since it opened the partition, or decide_takeover() has let it pass a
+  // silent member.
+  bool may_pass = false;
+  Time age{0};
+
+  bool in_epoch = false;
+  Time epoch_age{0};
+  bool has_all = false;      // every member's state has been merged
+  bool has_working = false;  // that of every member whose calls succeed
+
+  bool refuses_commits = false;
+  bool has_leader = true;
+  bool all_answer = false;     // when they were last asked for their logs
+  bool one_is_silent = false;  // it has just failed to answer for any partition
+  bool is_hindered = false;    // a disk keeps a running member from offering its state
+};
+
+// Whether nothing more is to be collected, or can be. `silence` is Options::silence.
+bool is_complete(const Collection& c, Collection::Time silence);
+// Returns the age at which consumers are served even so. It may be Time::max().
+Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence);
+
+}  // namespace narad::replication

@@ -1,0 +1,47 @@
+#pragma once
+// Fan-out, dead letters and redrives commit a copy elsewhere, and then record that at its source. A
+// change of owner between the two would repeat the copy. So each holds a guard on its source until
+// the record is stored, and hand-overs, freezes and stops wait for the guards. Runs on the node's
+// loop.
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "internal/core/model/names.h"
+#include "pkg/async/event.h"
+#include "pkg/async/timeout.h"
+
+namespace narad::storage {
+
+class CopyGate {
+ public:
+  // Ends when it is destroyed or reset. It may outlive the gate.
+  using Hold = std::shared_ptr<const void>;
+
+  // `patience` limits each wait for guards. A copy that takes longer has a target that has failed.
+  CopyGate(Env& env, Nanos patience);
+
+  // Returns a guard, or null while the gate is closed for that partition.
+  Hold enter(const TopicPartition& id);
+  // Refuses new guards while the result exists, and waits for the running ones.
+  Task<Hold> close(TopicPartition id);
+  // The same for all partitions, for good.
+  Task<void> close_all();
+
+ private:
+  using Counts = std::map<TopicPartition, std::size_t>;  // without zeros
+  struct State {
+    explicit State(Env& env) : released(env) {}
+    Counts guards, closures;
+    Event released;
+  };
+
+  Hold count(Counts& counts, const TopicPartition& id);
+
+  Env& env_;
+  const Nanos patience_;
+  const std::shared_ptr<State> state_;
+  std::optional<Deadline> stop_waits_until_;  // set by close_all()
+};
+
+}  // namespace narad::storage
