@@ -155,6 +155,11 @@ Task<Result<bool>> Owner::begin_epoch(Row row) {
     refuse(std::string(kAwaitsPromotion));
     co_return Error(Errc::unavailable, std::string(kAwaitsPromotion));
   }
+  // The marker would tell the next process that this one has collected the consumer state.
+  if (context_.stop == Stop::leaving && withholds_ && collection_.knowledge == Knowledge::none) {
+    refuse("its owner is stopping");
+    co_return Error(Errc::unavailable, core_.refusal());
+  }
   const RaftIndex number = row->owner_epoch;
   if (context_.resume_writing(id_, number, own_state()) &&
       completeness_of_leases({}) == Completeness::proven)

@@ -15,8 +15,10 @@ Knowledge Owner::knowledge_at_open() const {
   const ReplicaState own = own_state();
   const RaftIndex written = std::max(own.last_epoch, RaftIndex(leases_.version().epoch));
   const bool has_served = written != RaftIndex(0) && written >= ownership_;
-  if (context_.is_complete(id_, own)) return has_served ? Knowledge::current : Knowledge::followed;
-  return has_served ? Knowledge::served : Knowledge::none;
+  const bool is_complete = context_.is_complete(id_, own);
+  if (has_served) return is_complete ? Knowledge::current : Knowledge::served;
+  // A node that is leaving may have refused the last flush.
+  return is_complete && context_.stop != Stop::leaving ? Knowledge::followed : Knowledge::none;
 }
 
 void Owner::begin_collection() {

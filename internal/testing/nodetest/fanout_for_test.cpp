@@ -6,6 +6,8 @@ Task<Result<CommitOutcome>> ScriptedTarget::commit(TopicPartition to, CommitBatc
   if (script_.refuse && script_.refuse(to)) co_return Error(Errc::unavailable, "refused");
   script_.sizes.push_back(batch.records.size());
   auto outcome = co_await inner_.commit(std::move(to), std::move(batch));
+  while (script_.holds_answers)
+    (void)co_await routing_changed().wait_for(std::chrono::milliseconds(10));
   if (!outcome || script_.answers_to_lose == 0) co_return outcome;
   --script_.answers_to_lose;
   co_return Error(Errc::unreachable, "the answer was lost");

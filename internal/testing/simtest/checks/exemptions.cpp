@@ -43,6 +43,9 @@ constexpr BreachRule kExemptions[] = {
     {"a repeated copy", "guarantees.md",
      "a redrive, a dead letter or a copy to a child is repeated after a failure", kStoredOnce,
      without_window, kNodeFailure, kReplicaOnPath, copy, 2s},
+    {"a copy whose target stops", "guarantees.md",
+     "a stop leaves its target with fewer than `min_in_sync` replicas", kStoredOnce, without_window,
+     kOrderlyStop, kNeededOnPath, copy, 0s},
     {"a repeated carry", "operate/disks.md", "A crash meanwhile can duplicate them", kStoredOnce,
      without_window, kNodeFailure, kOwner, carry, 0s},
 };
@@ -58,6 +61,7 @@ bool has_struck(const BreachRule& rule, const Incident& fault, const Breach& bre
   if ((fault.cause & rule.causes) == 0) return false;
   const bool by_partition =
       (rule.roles & kAnyNode) != 0 ||
+      ((rule.roles & kNeededOnPath) != 0 && intersect(breach.path, fault.halted)) ||
       ((rule.roles & kOwner) != 0 && intersect(breach.home, fault.owned)) ||
       ((rule.roles & kReplicaOnPath) != 0 && intersect(breach.path, fault.replicated));
   return std::ranges::any_of(breach.moments, [&](const Moment& moment) {

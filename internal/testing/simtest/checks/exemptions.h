@@ -53,6 +53,7 @@ struct Incident {
   Span span;
   std::set<int> nodes;
   PartitionSet owned = {}, replicated = {};  // by one of those nodes, at any time of the span
+  PartitionSet halted = {};                  // left with fewer than min_in_sync running replicas
 };
 
 // One broken promise about one message.
@@ -69,7 +70,13 @@ struct Breach {
 // A rule applies if a fault with one of its causes has struck a node in one of its roles, near a
 // moment of its kind.
 struct BreachRule {
-  enum Role : std::uint8_t { kOwner = 1, kReplicaOnPath = 2, kEntrance = 4, kAnyNode = 8 };
+  enum Role : std::uint8_t {
+    kOwner = 1,
+    kReplicaOnPath = 2,
+    kEntrance = 4,
+    kAnyNode = 8,
+    kNeededOnPath = 16
+  };
   enum class Topics : std::uint8_t { all, unordered, without_window };
 
   std::string_view name;

@@ -204,8 +204,11 @@ void Cluster::observe() {
 void Cluster::note_partitions(Incident& incident) {
   each_log(newest_.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
     const std::uint64_t bit = std::uint64_t{1} << log.partition.partition.value();
+    std::size_t running = std::max<std::size_t>(row.replicas.size(), 1);
     for (const int node : incident.nodes) {
       const std::string& host = machine(node).host();
+      if (row.disk_on(host) != nullptr && --running < topic.min_in_sync)
+        incident.halted[topic.name] |= bit;
       const bool owns = row.owner_node == host || row.target_node == host;
       if (owns) incident.owned[topic.name] |= bit;
       if (owns || row.disk_on(host) != nullptr) incident.replicated[topic.name] |= bit;

@@ -1,0 +1,53 @@
+#include "internal/replication/replicas/collection.h"
+
+#include <gtest/gtest.h>
+
+namespace narad::replication {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr Collection::Time kCollectionSilence = 1600ms;
+
+bool ends(const Collection& c) { return is_complete(c, kCollectionSilence); }
+Collection::Time wait_of(const Collection& c) { return wait_of_consumers(c, kCollectionSilence); }
+
+TEST(Collection, ARestartedReplica_WaitsForASilentMemberHoweverLong) {
+  EXPECT_FALSE(ends({.age = 24h, .refuses_commits = true}));
+  EXPECT_FALSE(ends({.age = 24h, .in_epoch = true, .epoch_age = 1h, .has_working = true}));
+  EXPECT_FALSE(ends({.age = 24h, .is_hindered = true}));
+  EXPECT_EQ(wait_of({.one_is_silent = true}), Collection::Time::max());
+  EXPECT_TRUE(ends({.in_epoch = true, .has_all = true}));
+  EXPECT_TRUE(ends({.may_pass = true, .in_epoch = true, .has_working = true}));
+}
+
+TEST(Collection, AllMembersRun_AFullDiskDoesNotStopConsumersButASlowEpochDoes) {
+  EXPECT_TRUE(ends({.all_answer = true, .is_hindered = true}));
+  EXPECT_FALSE(ends({.age = 10s, .refuses_commits = true, .all_answer = true}));
+  EXPECT_TRUE(ends({.age = 32s, .all_answer = true}));
+  EXPECT_FALSE(ends({.age = 32s, .has_leader = false, .all_answer = true}));
+}
+
+TEST(Collection, AnOwnerThatKnowsTheState_PassesASilentMember) {
+  for (const Knowledge knowledge : {Knowledge::served, Knowledge::followed, Knowledge::current}) {
+    EXPECT_FALSE(ends({.knowledge = knowledge}));
+    EXPECT_TRUE(ends({.knowledge = knowledge, .refuses_commits = true}));
+    EXPECT_FALSE(ends({.knowledge = knowledge, .in_epoch = true, .refuses_commits = true}));
+    EXPECT_TRUE(ends({.knowledge = knowledge, .in_epoch = true, .epoch_age = 4s}));
+    EXPECT_EQ(wait_of({.knowledge = knowledge, .one_is_silent = true}), 0s);
+  }
+  EXPECT_EQ(wait_of({.knowledge = Knowledge::current}), 0s);
+  EXPECT_EQ(wait_of({.knowledge = Knowledge::followed}), 200ms);
+  EXPECT_EQ(wait_of({.knowledge = Knowledge::served}), kCollectionSilence);
+}
+
+TEST(Collection, DamagedState_WaitsLongerForAnyMember) {
+  Collection c{.knowledge = Knowledge::current, .is_damaged = true, .refuses_commits = true};
+  EXPECT_FALSE(ends(c));
+  EXPECT_EQ(wait_of(c), 32s);
+  c.age = 32s;
+  EXPECT_TRUE(ends(c));
+}
+
+}  // namespace
+}  // namespace narad::replication

@@ -1,0 +1,165 @@
+// An orderly stop, a hand-over and a move repeat no job and no copy. Node 2 is the first owner.
+#include "internal/operations/interface/replicas.h"
+#include "internal/testing/nodetest/queue_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::Contains;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+class PlannedWork : public QueueTest {
+ protected:
+  void SetUp() override {
+    options.wrap_dead_letter_target = [this](dispatch::CommitTarget& inner) {
+      return std::make_unique<ScriptedTarget>(inner, script);
+    };
+    begin(3);
+    wait_until([&] { return c.broker(1).view()->feature_level == kSupportedFeatureLevel; });
+    set(parent, &metastore::TopicPatch::visibility_timeout_ms, 600'000);
+  }
+  static Task<void> stop_node(Node* node, std::shared_ptr<bool> stopped) {
+    co_await node->stop();
+    *stopped = true;
+  }
+  std::shared_ptr<bool> begin_stop(int node) {
+    const auto stopped = std::make_shared<bool>(false);
+    c.running(node).tasks.spawn("stop", stop_node(&c.running(node).node, stopped));
+    return stopped;
+  }
+  void end_stop(int node, const std::shared_ptr<bool>& stopped) {
+    wait_until([&] { return *stopped; });
+    c.machine(node).kill(sim::Machine::Kill::process_exit);
+  }
+  void stop_in_order(int node) { end_stop(node, begin_stop(node)); }
+  void boot(const std::vector<int>& nodes) {
+    for (const int node : nodes) c.machine(node).boot();
+    wait_until([&] { return std::ranges::all_of(nodes, [&](int node) { return c.ready(node); }); });
+    c.sim.run_for(10s);
+  }
+  // Node 2 stops last. Alone, it leases four jobs, and two of them are acked.
+  std::vector<api::LeasedMessage> stop_in_turn() {
+    replicate();
+    produce(4);
+    for (const int node : {3, 1}) stop_in_order(node);
+    std::vector<api::LeasedMessage> jobs = consume_once(c, 2, parent).value();
+    EXPECT_THAT(jobs, SizeIs(4));
+    for (int i = 0; i < 2; ++i) {
+      EXPECT_TRUE(ack(2, jobs.back()));
+      jobs.pop_back();
+    }
+    stop_in_order(2);
+    return jobs;
+  }
+  Result<void> ack(int node, const api::LeasedMessage& job) {
+    return c.on(node, c.broker(node).settle(parent.name, parent.incarnation, job.handle, SettleMode::ack));
+  }
+  // The copy is committed before `change` begins, and its source learns that 800 ms later.
+  void copy_across(const std::function<void()>& begin_copy, const std::function<void()>& change) {
+    script.holds_answers = true;
+    begin_copy();
+    wait_until([&] { return !script.sizes.empty(); });
+    change();
+    c.sim.run_for(800ms);
+    script.holds_answers = false;
+    wait_until([&] { return owner_of(c, parent) != 2; });
+    c.sim.run_for(10s);
+  }
+  void begin_move() { ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"orders", PartitionId(0)}, "n3"}))); }
+};
+
+TEST_F(PlannedWork, NodesStopInTurn_TheOthersWaitForTheLastOwnerAndNameIt) {
+  const std::vector<api::LeasedMessage> running = stop_in_turn();
+  boot({1, 3});
+  ASSERT_EQ(owner_of(c, parent), 1);
+  const auto refused = consume_once(c, 1, parent);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code(), Errc::unavailable);
+  const auto names_the_node = ::testing::AllOf(HasSubstr("waits for n2"),
+                                               HasSubstr("narad cluster promote-replica orders 0"));
+  EXPECT_THAT(refused.error().text(), names_the_node);
+  EXPECT_THAT(c.broker(1).readiness().waiting_for, Contains(names_the_node));
+  EXPECT_EQ(ack(1, running.front()).error().code(), Errc::unavailable);
+
+  boot({2});
+  EXPECT_THAT(take(parent), IsEmpty());
+  EXPECT_EQ(progress(parent).in_flight, 2U);
+  for (const api::LeasedMessage& job : running) EXPECT_TRUE(ack(1, job));
+  EXPECT_EQ(progress(parent).backlog, 0U);
+}
+
+TEST_F(PlannedWork, TheLastOwnerNeverReturns_APromotionGoesOnWithoutIt) {
+  stop_in_turn();
+  boot({1, 3});
+  const metastore::PromoteReplica promotion{parent.name, parent.incarnation, PartitionId(0),
+                                            row(parent).changed_at, "n1"};
+  ASSERT_TRUE(c.on(1, c.running(1).node.replicas().promote(promotion)));
+  c.sim.run_for(10s);
+  EXPECT_THAT(take(parent), SizeIs(4));
+}
+
+TEST_F(PlannedWork, TheLastOwnerReturnsWithoutItsFollower_ItServesOn) {
+  const std::vector<api::LeasedMessage> running = stop_in_turn();
+  boot({2, 3});
+  EXPECT_THAT(consume_once(c, 2, parent).value(), IsEmpty());
+  for (const api::LeasedMessage& job : running) EXPECT_TRUE(ack(2, job));
+}
+
+TEST_F(PlannedWork, AFollowerStops_ItHasLeftTheInSyncSetBeforeItExits) {
+  replicate();
+  produce(1);
+  const auto stopped = begin_stop(3);
+  wait_until([&] { return *stopped; });
+  EXPECT_EQ(c.broker(2).view()->assignment("orders", PartitionId(0))->in_sync.size(), 2U);
+}
+
+TEST_F(PlannedWork, AHandOverMeetsACopyToAChild_TheChildHasItOnce) {
+  replicate();
+  const Topic child = create_child("billing");
+  copy_across([&] { produce(1); }, [&] { begin_move(); });
+  EXPECT_EQ(received(child), numbers(0, 1));
+}
+
+TEST_F(PlannedWork, AMoveOfOneCopyMeetsACopyToAChild_TheChildHasItOnce) {
+  const Topic child = create_child("billing");
+  copy_across([&] { produce(1); }, [&] { begin_move(); });
+  EXPECT_EQ(received(child), numbers(0, 1));
+}
+
+TEST_F(PlannedWork, AStopMeetsADeadLetter_ItIsStoredOnce) {
+  replicate();
+  const Topic dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();
+  place(dead, 1);
+  set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{{}, 5, "dead"});
+  produce(1);
+  copy_across([&] { ASSERT_TRUE(settle(parent, take(parent).at(0), SettleMode::reject)); },
+              [&] { begin_stop(2); });
+  EXPECT_EQ(received(dead), numbers(0, 1));
+  EXPECT_EQ(progress(parent).backlog, 0U);
+}
+
+TEST_F(PlannedWork, ATargetNeverAnswers_TheStopStillHandsOver) {
+  replicate();
+  create_child("billing");
+  script.holds_answers = true;
+  produce(1);
+  wait_until([&] { return !script.sizes.empty(); });
+  const auto stopped = begin_stop(2);
+  EXPECT_TRUE(c.sim.run_until([&] { return *stopped; }, 4s));
+  EXPECT_NE(owner_of(c, parent), 2);
+}
+
+TEST_F(PlannedWork, AllNodesStopRightAfterAProduce_TheMessageIsStoredOnce) {
+  replicate();
+  send(20);
+  const std::vector stopped{begin_stop(1), begin_stop(2), begin_stop(3)};
+  for (const int node : {1, 2, 3}) end_stop(node, stopped[static_cast<std::size_t>(node - 1)]);
+  boot({1, 2, 3});
+  EXPECT_EQ(received(parent), numbers(0, 20));
+}
+
+}  // namespace
+}  // namespace narad::node
