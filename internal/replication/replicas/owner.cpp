@@ -67,7 +67,7 @@ Task<void> Owner::stop() {
   log_->observe_writes(nullptr);
   leases_.observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
-  if (!current() && core_.handing() == Handing::no) context_.replaced.insert(id_);
+  if (!current() && core_.handing() == Handing::no && !withholds_) context_.replaced.insert(id_);
   if (const std::optional<seglog::Position> tail = tail_to_withdraw()) {
     core_.end_epoch(context_.env.clock.mono());  // the tail's offsets will be used again
     co_return co_await withdraw(*tail);

@@ -55,7 +55,8 @@ class PlannedWork : public QueueTest {
     return jobs;
   }
   Result<void> ack(int node, const api::LeasedMessage& job) {
-    return c.on(node, c.broker(node).settle(parent.name, parent.incarnation, job.handle, SettleMode::ack));
+    return c.on(
+        node, c.broker(node).settle(parent.name, parent.incarnation, job.handle, SettleMode::ack));
   }
   // The copy is committed before `change` begins, and its source learns that 800 ms later.
   void copy_across(const std::function<void()>& begin_copy, const std::function<void()>& change) {
@@ -68,7 +69,9 @@ class PlannedWork : public QueueTest {
     wait_until([&] { return owner_of(c, parent) != 2; });
     c.sim.run_for(10s);
   }
-  void begin_move() { ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"orders", PartitionId(0)}, "n3"}))); }
+  void begin_move() {
+    ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"orders", PartitionId(0)}, "n3", {}})));
+  }
 };
 
 TEST_F(PlannedWork, NodesStopInTurn_TheOthersWaitForTheLastOwnerAndNameIt) {
