@@ -145,6 +145,8 @@ TEST_F(ConsumerFailover, ReplacedOwnerSeesLeasesRunOut_ItsCountsAreNotTakenOver)
 TEST_F(ConsumerFailover, ReplacedOwnerStaysInSync_ItsCountsAreNotTakenOver) {
   metastore::TopicPatch patch;
   patch.min_in_sync = 3;
+  patch.visibility_timeout_ms =
+      30'000;  // the leases run out at the replaced owner, which counts that
   ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
   produce(2);
   c.sim.run_for(2s);

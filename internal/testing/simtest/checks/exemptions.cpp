@@ -43,9 +43,6 @@ constexpr BreachRule kExemptions[] = {
     {"a repeated copy", "guarantees.md",
      "a redrive, a dead letter or a copy to a child is repeated after a failure", kStoredOnce,
      without_window, kNodeFailure, kReplicaOnPath, copy, 2s},
-    {"a copy whose target stops", "guarantees.md",
-     "a stop leaves its target with fewer than `min_in_sync` replicas", kStoredOnce, without_window,
-     kOrderlyStop, kNeededOnPath, copy, 0s},
     {"a repeated carry", "operate/disks.md", "A crash meanwhile can duplicate them", kStoredOnce,
      without_window, kNodeFailure, kOwner, carry, 0s},
 };
@@ -53,6 +50,8 @@ constexpr BreachRule kExemptions[] = {
 constexpr BreachRule kKnownFindings[] = {
     {"a stop repeats a message whose partition takes no commits", "", "", kStoredOnce,
      without_window, kOrderlyStop, kNeededOnPath, produce, 1s},
+    {"a stop of a replica that its target needs repeats a copy", "", "", kStoredOnce,
+     without_window, kOrderlyStop, kNeededOnPath, copy, 0s},
 };
 
 bool intersect(const PartitionSet& a, const PartitionSet& b) {
