@@ -259,7 +259,8 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
   partition_options.log = options.log;
   partition_options.log.padding.total_bytes = config.storage.padding_bytes;
   partition_options.clock = clock.get();
-  partition_options.copy_patience = config.replication.failover_after;
+  partition_options.copy_patience =
+      replication::planned_patience(config.replication.failover_after);
   partition_options.await_time = [this](Deadline until) { return await_time(until); };
   if (config.storage.codec == "zstd") {
     partition_options.log.compression = {seglog::Codec::zstd, compression_level_of(config.storage)};

@@ -76,7 +76,7 @@ api::Readiness Node::Impl::readiness() const {
     }
   }
   if (partitions) {
-    constexpr std::size_t kAwaitingNamedMax = 5;
+    constexpr std::size_t kAwaitingNamedMax = 3;
     std::size_t awaiting = 0;
     for (const auto& partition : partitions->open_now()) {
       const storage::Standing standing = partition->standing();
@@ -88,6 +88,8 @@ api::Readiness Node::Impl::readiness() const {
             cat("partition ", to_string(partition->id), ": ", partition->log->latched_text()));
       }
     }
+    if (awaiting > kAwaitingNamedMax)
+      r.waiting_for.push_back(cat("consumers: ", awaiting, " partitions wait in all"));
   }
   if (options.certificates) {
     const UnixMillis now = env.clock.wall_millis();

@@ -18,7 +18,7 @@ Task<void> Node::Impl::stop() {
   NARAD_LOG_INFO(env.log, "node stopping");
   while (starting) co_await phase_ended.wait();
   if (drain) co_await drain->wait_for_proxies();
-  const Nanos patience = config.replication.failover_after;
+  const Nanos patience = replication::planned_patience(config.replication.failover_after);
   if (mirrors) co_await mirrors->leave(Deadline::after(env, patience));
   if (partitions) co_await partitions->copy_gate().close_all();
   if (replicas) co_await replicas->hand_over_all();
@@ -30,6 +30,7 @@ Task<void> Node::Impl::stop() {
   if (mirrors && dispatcher && ingress->is_open()) {
     (void)co_await dispatcher->progressed().wait_until(
         Deadline::after(env, patience), [this] { return dispatcher->undispatched() == 0; });
+    co_await mirrors->await_last_claims();
   }
   co_await tasks.stop();
   co_await close_parts();

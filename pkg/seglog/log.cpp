@@ -465,35 +465,29 @@ Result<void> SegmentedLog::repair() {
 
 namespace {
 
-struct MarkChange {
-  Offset from, start;  // as the directory records them
-  Offset oldest, to;
-};
-
-Offset highest_offset(const std::vector<std::string>& names, std::string_view suffix) {
-  Offset highest{0};
-  for (const std::string& name : names)
-    highest = parse_log_file_name(name, suffix).value_or(highest);
+std::optional<Offset> highest_offset(const std::vector<std::string>& names, std::string_view suffix,
+                                     Offset below = kNoOffset) {
+  std::optional<Offset> highest;
+  for (const std::string& name : names) {
+    if (const auto offset = parse_log_file_name(name, suffix); offset && *offset < below)
+      highest = offset;
+  }
   return highest;
 }
 
-// If the log begins above its mark or its recorded start, the records before it have expired or
-// were lost. A second mark at its first offset then stays behind, to show from where on it was
-// freed.
+// `unproven` is the last record that is not known to have been finished. A second mark stays there.
 Result<void> raise_mark(FileSystem& fs, const std::string& directory,
-                        const std::vector<std::string>& names, MarkChange change) {
-  if (std::min(change.from, change.start) >= change.oldest || change.oldest >= change.to)
-    return mark_settled(fs, directory, change.from, change.to);
-  if (change.from != change.oldest) {
-    NARAD_TRY(mark_settled(fs, directory, change.from, change.oldest));
-  }
+                        const std::vector<std::string>& names, Offset to,
+                        std::optional<Offset> unproven) {
+  const Offset from = highest_offset(names, kSettledSuffix).value_or(Offset(0));
+  if (!unproven) return mark_settled(fs, directory, from, to);
+  NARAD_TRY(mark_settled(fs, directory, from, *unproven));
   for (const std::string& name : names) {
     // Proof: the new second mark says more than an earlier one.
-    if (parse_log_file_name(name, kSettledSuffix).value_or(change.to) <
-        std::min(change.from, change.oldest))
+    if (parse_log_file_name(name, kSettledSuffix).value_or(to) < std::min(from, *unproven))
       (void)fs.remove(join_path(directory, name));
   }
-  return mark_settled(fs, directory, change.to, change.to);
+  return mark_settled(fs, directory, to, to);
 }
 
 }  // namespace
@@ -507,14 +501,25 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   outcome.freed = rule.settled_below > Offset(0);
   if (rule.settled_below > std::min(settled_below_, outcome.oldest)) {
     NARAD_TRY(const std::vector<std::string> names, fs_.list(directory_));
-    const MarkChange change{highest_offset(names, kSettledSuffix),
-                            highest_offset(names, kStartSuffix), outcome.oldest,
-                            std::max(settled_below_, rule.settled_below)};
+    settled_below_ = std::max(settled_below_, rule.settled_below);
+    const Offset start = highest_offset(names, kStartSuffix).value_or(Offset(0));
+    const Offset mark = highest_offset(names, kSettledSuffix).value_or(Offset(0));
+    // The records before a log that begins above either of them have expired or were lost.
+    Offset unproven_end{0};
+    if (std::min(mark, start) < outcome.oldest && outcome.oldest < settled_below_)
+      unproven_end = outcome.oldest;
+    const auto skipped =
+        std::max(rule.given_up, highest_offset(names, kUnreadableSuffix, settled_below_));
+    for (const SegmentInfo& segment : *sealed_) {
+      if (segment.base <= skipped && skipped < segment.end)
+        unproven_end = std::min(segment.end, settled_below_);
+    }
+    std::optional<Offset> unproven;
+    if (unproven_end > Offset(0)) unproven = Offset(unproven_end.value() - 1);
     // Freeing must work on a full disk. Without the mark, settled records may be reported as lost.
     // The recorded start then stays behind, because nothing else shows that records are missing.
-    if (!raise_mark(fs_, directory_, names, change) && change.start < change.oldest)
+    if (!raise_mark(fs_, directory_, names, settled_below_, unproven) && start < unproven_end)
       own.records_start = false;
-    settled_below_ = change.to;
     remake_view();
   }
   auto removed = remove_expired(fs_, directory_, *sealed_, own, outcome, committed());

@@ -30,6 +30,7 @@ struct RetentionRule {
   // Like `obsolete_below`, for records that are settled. It becomes LogView::settled_below.
   // REQUIRES: it is not above the log's end.
   Offset settled_below{0};
+  std::optional<Offset> given_up = {};  // the last record below that which consumers have skipped
 };
 
 struct RetentionOutcome {

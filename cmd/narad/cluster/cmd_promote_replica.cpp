@@ -6,6 +6,7 @@
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
 #include "internal/placement/plans/messages.h"
+#include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 
@@ -13,6 +14,7 @@ namespace narad::cli {
 namespace {
 
 constexpr std::uint64_t kLayoutBytesMax = std::uint64_t{1} << 30;
+constexpr Nanos kOpeningTime = std::chrono::seconds(3);
 constexpr std::string_view kNeedsConsent =
     "nothing was changed. To promote, repeat the command with --accept-loss";
 
@@ -23,10 +25,13 @@ struct Outcome {
 
 bool only_shows(const Session& s) { return s.args.flag("dry-run") || !s.args.flag("accept-loss"); }
 
+std::string promotion_route(const std::string& topic, std::uint64_t partition) {
+  return cat("/v1/cluster/partitions/", http::encode_component(topic), '/', partition, "/promote?");
+}
+
 // Shows the promotion of one partition, and makes it if the flags say so.
 Task<Result<Outcome>> promote(Session& s, std::string topic, std::uint64_t partition) {
-  const std::string route =
-      cat("/v1/cluster/partitions/", http::encode_component(topic), '/', partition, "/promote?");
+  const std::string route = promotion_route(topic, partition);
   std::string target = route + "dry_run=1";
   if (s.args.given("to")) target += cat("&to=", http::encode_component(s.args.text("to")));
   NARAD_CO_TRY(auto preview, co_await s.client.call(client::kOk, http::Method::post, target));
@@ -48,28 +53,50 @@ int status_if_allowed(Session& s) {
   return kRefused;
 }
 
-// Returns the replicated partitions that have no in-sync replica on a live node.
-std::vector<TopicPartition> offline_partitions(const plans::Layout& layout) {
+Task<Result<bool>> owner_serves(Session& s, TopicPartition id) {
+  const std::string target = promotion_route(id.topic, id.partition.value()) + "dry_run=1";
+  NARAD_CO_TRY(auto preview, co_await s.client.call(client::kOk, http::Method::post, target));
+  NARAD_CO_TRY(const ReplicaPromotionView plan, read_replica_promotion(std::move(preview.body)));
+  co_return plan.owner_serves;
+}
+
+// Returns the replicated partitions that have no in-sync replica on a live node, or whose owner
+// waits for one on a dead node.
+Task<Result<std::vector<TopicPartition>>> offline_partitions(Session& s,
+                                                             const plans::Layout& layout) {
   const auto is_alive = [&](const std::string& node) {
     const auto member = std::ranges::find(layout.members, node, &plans::LayoutMember::id);
     return member != layout.members.end() && member->status != "dead";
   };
-  std::vector<TopicPartition> offline;
+  std::vector<TopicPartition> offline, in_doubt;
   for (const plans::LayoutTopic& topic : layout.topics) {
     for (std::uint32_t index = 0; index < topic.partitions.size(); ++index) {
       const plans::LayoutPartition& p = topic.partitions[index];
-      if (p.used && !p.replicas.empty() && std::ranges::none_of(p.in_sync, is_alive))
+      if (!p.used || p.replicas.empty()) continue;
+      if (std::ranges::none_of(p.in_sync, is_alive)) {
         offline.push_back({topic.name, PartitionId(index)});
+      } else if (!std::ranges::all_of(p.in_sync, is_alive)) {
+        in_doubt.push_back({topic.name, PartitionId(index)});
+      }
     }
   }
-  return offline;
+  // An idle owner finds out that it must wait only once a question has made it open the partition.
+  for (const TopicPartition& id : in_doubt) {
+    NARAD_CO_TRY(co_await owner_serves(s, id));
+  }
+  if (!in_doubt.empty()) co_await sleep_for(s.env, kOpeningTime);
+  for (const TopicPartition& id : in_doubt) {
+    NARAD_CO_TRY(const bool serves, co_await owner_serves(s, id));
+    if (!serves) offline.push_back(id);
+  }
+  co_return offline;
 }
 
 Task<Result<int>> promote_all(Session& s) {
   NARAD_CO_TRY(auto answer,
                co_await s.client.call(client::kOk, http::Method::get, "/v1/cluster/layout"));
   NARAD_CO_TRY(const auto layout, plans::decode<plans::Layout>(std::move(answer.body)));
-  const std::vector<TopicPartition> offline = offline_partitions(layout);
+  NARAD_CO_TRY(const auto offline, co_await offline_partitions(s, layout));
   std::string responses;
   int status = 0;
   for (const TopicPartition& each : offline) {
@@ -130,7 +157,8 @@ CommandSpec promote_replica_command() {
           "--accept-loss it stops there. It is refused while the owner serves the partition, and "
           "if another replica that responds is further ahead.\n\n"
           "With --all, it does this for every replicated partition that has no in-sync replica on "
-          "a live node, and goes on after a refusal. First start every node that still has its "
+          "a live node, or whose owner waits for one on a dead node, and goes on after a refusal. "
+          "First start every node that still has its "
           "disks.\n\n"
           "Exit status:\n\n"
           "- 0: the replica was promoted, or with --dry-run could be.\n"

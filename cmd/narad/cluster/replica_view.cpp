@@ -67,6 +67,7 @@ Result<ReplicaPromotionView> read_replica_promotion(std::string body) {
   const Fields f(document.root());
   ReplicaPromotionView view{f.text("to"), f.count("version"), f.text("detail"), replica_table(f)};
   if (f.flag("allowed") ? view.to.empty() : view.refusal.empty()) return unreadable;
+  view.owner_serves = f.text("rule") == "owner_serves";
   if (f.flag("allowed")) view.preview += promotion_consequences(f);
   return view;
 }

@@ -14,8 +14,9 @@ std::string replication_lines(const Fields& explanation);
 struct ReplicaPromotionView {
   std::string to;
   std::uint64_t version = 0;
-  std::string refusal;  // empty if the promotion is allowed
-  std::string preview;  // the replicas, and what the promotion gives up
+  std::string refusal;        // empty if the promotion is allowed
+  std::string preview;        // the replicas, and what the promotion gives up
+  bool owner_serves = false;  // that is the reason for the refusal
 };
 // Errors: unknown_outcome if the body has the wrong shape.
 Result<ReplicaPromotionView> read_replica_promotion(std::string body);

@@ -486,7 +486,9 @@ Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
   }
   // Proof: every in-sync replica has stored that these records are settled. Each child has them,
   // they have left the window, none is known to be damaged, and the topic's settings let them go.
-  const seglog::RetentionRule rule{.keep_cuts_from = Offset(0), .settled_below = plan.free_below};
+  seglog::RetentionRule rule{.keep_cuts_from = Offset(0), .settled_below = plan.free_below};
+  if (const auto kept = entry.marks.lower_bound(plan.free_below); kept != entry.marks.begin())
+    rule.given_up = *std::prev(kept);
   NARAD_CO_TRY(co_await uses_.partitions.retain_one(id, row, rule));
   if (const auto role = found.owned->role) role->call_followers();
   co_return ok();

@@ -40,7 +40,7 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
     {"consumers:",
      {Severity::critical, "partitions_offline",
       "Consumers wait for a node that may know of later leases and acks.",
-      "Start that node. If it is lost for good, go on with narad cluster promote-replica."}},
+      "Start that node. If it is lost for good, go on with narad cluster promote-replica --all."}},
     {"dispatch:",
      {Severity::warning, "dispatch_behind", "Accepted messages do not reach their partitions.",
       "Start or repair the owners of those partitions."}},

@@ -80,8 +80,10 @@ dispatch::CommitTarget& Service::start(const ingress::Ingress& wal, dispatch::Co
   dispatch_.plan.loaded_bytes_max = std::min(dispatch_.plan.loaded_bytes_max, kTakeoverBytesMax);
   tasks_.spawn("mirror: open", open_store());
   const auto keep_mark = [this, &wal](const TopicPartition& to, CommitBatch& batch) {
-    batch.keeps_mark = !wal.vouches_for(batch.origin) &&
-                       mirrors_needed(*uses_.metastore.view(), to.topic, batch.incarnation) > 0;
+    const bool is_mirrored =
+        mirrors_needed(*uses_.metastore.view(), to.topic, batch.incarnation) > 0;
+    if (is_mirrored) dispatched_at_ = env_.clock.mono();
+    batch.keeps_mark = is_mirrored && !wal.vouches_for(batch.origin);
     if (batch.keeps_mark) repeats_until_ = env_.clock.mono() + ClaimWatch::kUnclaimedMax;
   };
   own_target_ = std::make_unique<EditingTarget>(target, keep_mark);
@@ -91,9 +93,15 @@ dispatch::CommitTarget& Service::start(const ingress::Ingress& wal, dispatch::Co
 Task<void> Service::leave(Deadline deadline) {
   is_leaving_ = true;
   began_leaving_.notify_all();
-  const auto is_claimed = [](const auto& item) { return !item.second.unclaimed; };
-  while (std::ranges::any_of(watches_, is_claimed) && !deadline.passed(env_))
+  const auto is_left = [](const auto& item) { return item.second.is_left; };
+  while (!std::ranges::all_of(watches_, is_left) && !deadline.passed(env_))
     co_await sleep_for(env_, kLastClaimsInterval);
+}
+
+// A mirror that misses the claim dispatches the records again, and may reroute them.
+Task<void> Service::await_last_claims() {
+  if (dispatched_at_ > env_.clock.mono() - ClaimWatch::kUnclaimedMax)
+    co_await sleep_for(env_, kClaimInterval * 3 / 2);
 }
 
 Result<void> Service::may_write() const {
@@ -184,6 +192,7 @@ Task<void> Service::watch_stream(Store::Stream& stream) {
   Watch& watch = watches_.try_emplace(origin, env_.clock.mono()).first->second;
   do {
     (void)co_await began_leaving_.wait_for(is_leaving_ ? kLastClaimsInterval : kClaimInterval);
+    const bool was_leaving = is_leaving_;
     const std::vector<StoredFilePtr> files = stream.files;
     for (const StoredFilePtr& file : files) {
       if (!file->contents) note(watch, *file, co_await store_.index(stream, file));
@@ -195,6 +204,7 @@ Task<void> Service::watch_stream(Store::Stream& stream) {
     if (watch.takeover) co_await follow_takeover(stream, watch, abandoned);
     if (!watch.takeover) co_await drop_reported(stream, watch);
     if (!watch.takeover && abandoned) begin_takeover(stream, watch);
+    watch.is_left = was_leaving && watch.unclaimed;
     publish();
   } while (watch.takeover || !store_.forget(stream));
   watches_.erase(origin);

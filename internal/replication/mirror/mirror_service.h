@@ -36,6 +36,8 @@ class Service {
   // Takes no more writes, and waits until the running sources have dispatched what it holds. A
   // record that outlasts a stop of both nodes is stored by each.
   Task<void> leave(Deadline deadline);
+  // Call once the WAL is dispatched. Gives this node's mirrors the time to learn that.
+  Task<void> await_last_claims();
   Task<void> stop();
 
   // Returns 0 only if this node mirrors nothing.
@@ -54,6 +56,7 @@ class Service {
     // The last claim that vouched for anything. What it reports as dispatched stays so.
     std::shared_ptr<const ingress::Claim> report = std::make_shared<const ingress::Claim>();
     bool unclaimed = false;  // the last question got no claim
+    bool is_left = false;    // it has had no claim in a whole round since leave()
     std::unique_ptr<Takeover> takeover;
     std::string trouble;  // the last error that was logged
   };
@@ -82,6 +85,7 @@ class Service {
   const ingress::Ingress* wal_ = nullptr;  // from start() on
   RemovalWatch removals_;
   Nanos repeats_until_ = Nanos::min();  // its mirrors may not have noticed this node's restart
+  Nanos dispatched_at_ = Nanos::min();  // a mirrored record of this node's WAL
   bool is_leaving_ = false;
   Event began_leaving_{env_};
   TaskGroup tasks_;

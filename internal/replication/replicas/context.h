@@ -1,6 +1,7 @@
 #pragma once
 // What the owners and followers of one node share: the node's parts, the calls to other replicas,
 // and the epochs in which this process has written. The Service owns it. Runs on the node's loop.
+#include <algorithm>
 #include <functional>
 #include <map>
 #include <optional>
@@ -30,6 +31,12 @@ namespace narad::replication {
 
 inline constexpr std::string_view kStatePath = "/peer/v1/replica/state";
 inline constexpr std::string_view kAppendPath = "/peer/v1/replica/append";
+
+// Returns how long planned work waits for each thing that would otherwise be repeated. The limit
+// keeps a freeze within its call, and a stop within systemd's timeout.
+constexpr Nanos planned_patience(Nanos silence) {
+  return std::min<Nanos>(silence, std::chrono::seconds(5));
+}
 
 struct Options {
   // How long a follower may take to answer before the owner proposes to drop it. The owner's other
@@ -130,6 +137,7 @@ class Context {
   void note_complete(const TopicPartition& id, const ReplicaState& log) {
     complete_[id] = {log.log, log.last_epoch, log.end};
   }
+  bool has_seen_complete(const TopicPartition& id) const { return complete_.contains(id); }
   // Whether the log still has all that it had then.
   bool is_complete(const TopicPartition& id, const ReplicaState& log) const;
   // Remembers for some seconds that the partition's log could not be written on this node.

@@ -240,6 +240,9 @@ Task<Result<ReplicaState>> Followers::state(std::string caller, ReplicaRef ref) 
   NARAD_CO_TRY(check(caller, ref));
   if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(ref.id)};
   ReplicaState state = state_now(*pin->shared());
+  // The caller may be a follower that has restarted, which an idle owner would never call.
+  if (!(*pin)->follower() && (*pin)->role && caller != context_.node_id)
+    (*pin)->role->call_followers();
   if (!ref.leases) co_return state;
   const auto role = role_of(*pin);
   if (!role) co_return Error(Errc::unavailable, "the partition is closing");

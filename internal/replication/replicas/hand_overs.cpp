@@ -133,7 +133,8 @@ Task<void> HandOvers::before_stop() {
   (void)co_await finishes_within(context_.env, 2 * context_.options.silence, give_all_away());
   if (context_.metastore.leader().node.empty()) co_return;
   context_.stop = Stop::leaving;
-  (void)co_await finishes_within(context_.env, context_.options.silence, leave_in_sync_sets());
+  (void)co_await finishes_within(context_.env, planned_patience(context_.options.silence),
+                                 leave_in_sync_sets());
 }
 
 // Otherwise two followers that restart first could drop the last owner, which alone knows of the

@@ -56,7 +56,8 @@ Task<void> Owner::await_hand_over() {
 
 // Closing stores the consumer state, and the successor collects it from this node.
 Task<Result<void>> Owner::give_to_longer_log(Row row, PartitionReplica successor) {
-  const bool suspends = core_.handing() == Handing::no;
+  // Without a leader the proposal fails, and each attempt would only stop the consumers.
+  const bool suspends = core_.handing() == Handing::no && !context_.metastore.leader().node.empty();
   if (suspends) {
     core_.set_handing(Handing::copying);
     co_await suspend_serving();

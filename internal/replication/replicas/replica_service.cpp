@@ -8,6 +8,7 @@
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/replicas/owner.h"
+#include "internal/replication/replicas/rejoin.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -88,6 +89,7 @@ void Service::add_routes(peer::Server& server) {
 void Service::start() {
   tasks_.spawn("replication: views", follow_views());
   tasks_.spawn("replication: lagging followers", open_lagging());
+  tasks_.spawn("replication: rejoin", rejoin_idle_partitions(context_));
   tasks_.spawn("replication: hand-overs", hand_overs_.run());
   tasks_.spawn("replication: hangs", context_.hangs.run([this] {
     for (const auto& owned : context_.partitions.open_now()) {

@@ -114,10 +114,11 @@ class LeaseTable {
 
   // These need no live lease. REQUIRES: the record is below the HWM, and `lease` was one of its.
   //
-  // Settles the record unless it is settled. That ends anyone's lease of it.
+  // Settles the record, unless it is settled or its dead letter is being stored. That ends any
+  // consumer's lease of it.
   SettleStatus ack_late(Nanos now, Offset offset);
-  // Resumes the lease, unless the record is settled or leased, or waits for any other reason than
-  // that its last lease ran out.
+  // Resumes the lease, unless the record is settled or leased, or has been released or rescheduled,
+  // or waits for any other reason than that its last lease ran out.
   SettleStatus extend_late(Nanos now, Lease lease, Nanos visibility);
 
   // These act on a record that a user has named. REQUIRES: it is below the HWM.

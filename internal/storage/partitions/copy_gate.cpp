@@ -1,5 +1,7 @@
 #include "internal/storage/partitions/copy_gate.h"
 
+#include <vector>
+
 namespace narad::storage {
 
 CopyGate::CopyGate(Env& env, Nanos patience)
@@ -7,9 +9,9 @@ CopyGate::CopyGate(Env& env, Nanos patience)
 
 CopyGate::Hold CopyGate::count(Counts& counts, const TopicPartition& id) {
   const auto entry = counts.try_emplace(id).first;
-  ++entry->second;
+  entry->second = {entry->second.count + 1, env_.clock.mono()};
   const auto release = [state = state_, &counts, entry](const void*) {
-    if (--entry->second > 0) return;
+    if (--entry->second.count > 0) return;
     counts.erase(entry);
     state->released.notify_all();
   };
@@ -17,20 +19,30 @@ CopyGate::Hold CopyGate::count(Counts& counts, const TopicPartition& id) {
 }
 
 CopyGate::Hold CopyGate::enter(const TopicPartition& id) {
-  return stop_waits_until_ || state_->closures.contains(id) ? nullptr : count(state_->guards, id);
+  return is_closed_ || state_->closures.contains(id) ? nullptr : count(state_->guards, id);
+}
+
+Task<void> CopyGate::await_guards(TopicPartition id) {
+  const Counts& guards = state_->guards;
+  for (auto running = guards.find(id); running != guards.end(); running = guards.find(id)) {
+    const Nanos left = running->second.newest + patience_ - env_.clock.mono();
+    if (left <= Nanos(0)) co_return;
+    (void)co_await state_->released.wait_for(left);
+  }
 }
 
 Task<CopyGate::Hold> CopyGate::close(TopicPartition id) {
   Hold closure = count(state_->closures, id);
-  (void)co_await state_->released.wait_until(
-      stop_waits_until_.value_or(Deadline::after(env_, patience_)),
-      [&] { return !state_->guards.contains(id); });
+  co_await await_guards(std::move(id));
   co_return closure;
 }
 
 Task<void> CopyGate::close_all() {
-  const Deadline end = stop_waits_until_.emplace(Deadline::after(env_, patience_));
-  (void)co_await state_->released.wait_until(end, [this] { return state_->guards.empty(); });
+  is_closed_ = true;
+  std::vector<TopicPartition> guarded;
+  guarded.reserve(state_->guards.size());
+  for (const auto& [id, holds] : state_->guards) guarded.push_back(id);
+  for (TopicPartition& id : guarded) co_await await_guards(std::move(id));
 }
 
 }  // namespace narad::storage

@@ -5,11 +5,9 @@
 // loop.
 #include <map>
 #include <memory>
-#include <optional>
 
 #include "internal/core/model/names.h"
 #include "pkg/async/event.h"
-#include "pkg/async/timeout.h"
 
 namespace narad::storage {
 
@@ -18,7 +16,7 @@ class CopyGate {
   // Ends when it is destroyed or reset. It may outlive the gate.
   using Hold = std::shared_ptr<const void>;
 
-  // `patience` limits each wait for guards. A copy that takes longer has a target that has failed.
+  // Nobody waits for a guard that is older than `patience`, because its target has failed.
   CopyGate(Env& env, Nanos patience);
 
   // Returns a guard, or null while the gate is closed for that partition.
@@ -29,7 +27,11 @@ class CopyGate {
   Task<void> close_all();
 
  private:
-  using Counts = std::map<TopicPartition, std::size_t>;  // without zeros
+  struct Holds {
+    std::size_t count = 0;  // never 0 in a map
+    Nanos newest{0};
+  };
+  using Counts = std::map<TopicPartition, Holds>;
   struct State {
     explicit State(Env& env) : released(env) {}
     Counts guards, closures;
@@ -37,11 +39,12 @@ class CopyGate {
   };
 
   Hold count(Counts& counts, const TopicPartition& id);
+  Task<void> await_guards(TopicPartition id);
 
   Env& env_;
   const Nanos patience_;
   const std::shared_ptr<State> state_;
-  std::optional<Deadline> stop_waits_until_;  // set by close_all()
+  bool is_closed_ = false;
 };
 
 }  // namespace narad::storage

@@ -103,6 +103,7 @@ Standing OpenPartition::standing() const {
   const delivery::StoredLeases& leases = delivery->stored_leases();
   Standing out{.sealed = leases.is_sealed(), .blocked = leases.why_blocked()};
   if (role) role->describe(out);
+  if (!role && needs_role) out.sealed = out.handing_over = true;
   return out;
 }
 
@@ -588,6 +589,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
   if (ordering.deduplicates()) add_deduplicator(*opened);
   if (options_.expired_below) source->hide_below(co_await options_.expired_below(opened, row));
   if (options_.opened) options_.opened(*opened);
+  opened->needs_role = row.replicated() && has_had_host_;
   if (row.replicated() && host_ != nullptr) {
     opened->role = host_->start_role(opened);
   } else if (row.replicated()) {

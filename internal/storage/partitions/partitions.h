@@ -90,6 +90,7 @@ struct OpenPartition {
   // Null unless this node owns the partition, and its topic has a window.
   std::shared_ptr<deduplication::Deduplicator> deduplicator;
   std::shared_ptr<CarryState> carry;  // null until it is first needed
+  bool needs_role = false;            // to serve consumers; a stopping node has removed the roles
 
   bool follower() const { return delivery == nullptr; }
   // Returns what the partition itself knows about whether it may serve. REQUIRES: !follower().
@@ -223,7 +224,10 @@ class Partitions {
   Task<Result<Pin>> open(TopicPartition id, Incarnation incarnation, OpenFor purpose);
 
   // `host` may be null. Replicated partitions that are opened without one take no commits.
-  void replicate_with(ReplicaHost* host) { host_ = host; }
+  void replicate_with(ReplicaHost* host) {
+    host_ = host;
+    has_had_host_ = true;
+  }
   const datadir::DataDir& data() const { return data_; }
   // Returns what converts the dates in the files of a closed partition.
   ClockSetback clock_setback() const {
@@ -464,6 +468,7 @@ class Partitions {
   std::size_t opening_ = 0;  // partitions whose files are being opened
   std::map<std::string, std::string> vanished_;
   std::map<TopicPartition, Assignment> missing_;
+  bool has_had_host_ = false;
   bool closing_ = false;
   bool in_service_ = true;
   Event confirmed_{env_};

@@ -69,14 +69,15 @@ Offset unexplained_below(const std::vector<std::string>& names, Offset first,
                          const std::optional<MoveMarker>& marker) {
   // A move does not bring along why the source had removed its earlier records.
   const Offset installed = marker ? marker->receipt.first : Offset(0);
-  Offset start{0}, mark{0}, earlier_mark{0};
+  Offset start{0};
+  std::optional<Offset> mark, earlier_mark;
   for (const std::string& name : names) {
     start = seglog::parse_log_file_name(name, seglog::kStartSuffix).value_or(start);
     if (const auto next = seglog::parse_log_file_name(name, seglog::kSettledSuffix))
       earlier_mark = std::exchange(mark, *next);
   }
   if (first > std::max(start, installed)) return first;
-  return std::min(first, std::max(installed, earlier_mark));
+  return std::min(first, std::max(installed, earlier_mark ? earlier_mark->next() : Offset(0)));
 }
 
 std::string why_needed(OffsetRange gone, const Kinship& kinship, const KeptRange& kept) {

@@ -344,6 +344,11 @@ std::vector<StagedSegment> Staging::segments_to_confirm(const Listing& now) cons
   return out;
 }
 
+bool Staging::has_trusted_bytes_from(Offset first) const {
+  return std::any_of(segments_.lower_bound(first), segments_.end(),
+                     [](const auto& one) { return one.second.bytes > 0; });
+}
+
 std::vector<SegmentRange> Staging::missing() const {
   std::vector<SegmentRange> out;
   if (!reached_source()) return out;

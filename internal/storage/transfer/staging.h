@@ -82,6 +82,9 @@ class Staging {
   // They include unrecorded bytes. Empty if no comparison is needed. REQUIRES: all_read_back().
   std::vector<StagedSegment> segments_to_confirm(const Listing& now) const;
 
+  // Whether a segment from `first` on has bytes that were synced, or fetched by this process.
+  bool has_trusted_bytes_from(Offset first) const;
+
   // Persists the high watermark of a listing that is not accepted yet and may never be, so that no
   // copy that ends below it counts as complete. Ignores a listing that accept() would refuse.
   Result<void> record_hwm(const Listing& listing);

@@ -119,6 +119,29 @@ TEST_F(PlannedWork, AFollowerStops_ItHasLeftTheInSyncSetBeforeItExits) {
   EXPECT_EQ(c.broker(2).view()->assignment("orders", PartitionId(0))->in_sync.size(), 2U);
 }
 
+TEST_F(PlannedWork, TheFollowerOfTwoCopiesHasRestarted_ItTakesOverAnIdlePartition) {
+  set(parent, &metastore::TopicPatch::replication_factor, 2U);
+  wait_until([&] { return row(parent).in_sync.size() == 2 && !row(parent).moving(); });
+  produce(3);
+  c.sim.run_for(5s);
+  const int follower = row(parent).replica_on("n1") != nullptr ? 1 : 3;
+  stop_in_order(follower);
+  boot({follower});
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  wait_until([&] { return owner_of(c, parent) == follower; });
+  EXPECT_THAT(take(parent), SizeIs(3));
+}
+
+TEST_F(PlannedWork, NodesStopInTurnRightAfterAProduce_NoMirrorKeepsTheMessages) {
+  replicate();
+  send(20);
+  for (const int node : {1, 2, 3}) stop_in_order(node);
+  for (const int node : {2, 3}) {
+    for (const std::string& path : c.machine(node).disk().all_paths())
+      EXPECT_TRUE(path.find("/mirror/") == std::string::npos || path.ends_with('/')) << path;
+  }
+}
+
 TEST_F(PlannedWork, AHandOverMeetsACopyToAChild_TheChildHasItOnce) {
   replicate();
   const Topic child = create_child("billing");

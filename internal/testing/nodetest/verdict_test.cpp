@@ -108,5 +108,27 @@ TEST_F(StagedVerdicts, SourceHasLostASegmentAndCannotMarkThat_ItFreesAndASalvage
   EXPECT_EQ(part.stranded_offsets.front().from, Offset(0));
 }
 
+TEST_F(StagedVerdicts, AnOperatorHasGivenUpALostSegment_ASalvageReturnsItsJobs) {
+  const std::vector<std::string> segments = segments_in(c.machine(2), "/orders/");
+  const auto base_of = [](const std::string& path) {
+    return seglog::parse_log_file_name(path.substr(path.rfind('/') + 1), seglog::kSegmentSuffix);
+  };
+  sim::SimFs& disk = c.machine(2).disk();
+  restart(2, true, [&] { ASSERT_TRUE(disk.remove(segments.at(1))); });
+  abort_move();
+  finish_jobs();
+  c.sim.run_for(1min);
+  for (const std::string& path : disk.all_paths()) {
+    if (path.ends_with(seglog::kUnreadableSuffix)) ASSERT_TRUE(disk.remove(path));
+  }
+  add_jobs();
+  finish_jobs();
+  wait_until([&] { return segments_in(c.machine(2), "/orders/").front() > segments.at(2); });
+  const PartReport part = salvage(return_of_destination().at(0));
+  ASSERT_FALSE(part.stranded_offsets.empty());
+  EXPECT_LE(part.stranded_offsets.front().from, base_of(segments.at(1)));
+  EXPECT_GE(part.stranded_offsets.front().to, base_of(segments.at(2)));
+}
+
 }  // namespace
 }  // namespace narad::node

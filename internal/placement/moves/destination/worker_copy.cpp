@@ -95,7 +95,7 @@ Task<Result<void>> Worker::keep_unproven_copy(const Listing& listing) {
   const OwnerAnswer answer = transfer::kept_range_of(full).gone(staged.back().base);
   // A staged segment that the source still has is compared next, and proves the earlier ones too.
   // Records that took the place of staged ones are younger, so both have expired.
-  const bool can_compare = staged.front().base >= transfer::kept_range_of(listing).first;
+  const bool can_compare = staging().has_trusted_bytes_from(transfer::kept_range_of(listing).first);
   if (answer == OwnerAnswer::expired || (answer == OwnerAnswer::freed && can_compare))
     co_return ok();
   const Offset end = staging().newest().listing.hwm;
