@@ -43,8 +43,11 @@ Result<bool> may_serve(Purpose purpose, const Standing& standing) {
   }
   // It must not look empty meanwhile.
   if (standing.rebuilding) return store_failure(kRebuildingText).with_reason(kRebuilding);
-  if (purpose == Purpose::inspect || purpose == Purpose::read) return true;
+  if (purpose == Purpose::read) return true;
   if (standing.awaited && purpose != Purpose::dead_letter) return *standing.awaited;
+  // It would show running and acked jobs as ready.
+  if (purpose == Purpose::inspect)
+    return standing.collecting ? changing_owner() : Result<bool>(true);
 
   // Otherwise the next owner might not learn of the lease or the change.
   const bool stays = move == MoveState::open && !standing.replaced && !standing.handing_over &&

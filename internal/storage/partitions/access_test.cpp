@@ -34,9 +34,9 @@ TEST(Access, EachStanding_AllowsWhatItsRowSays) {
   EXPECT_EQ(answers({.paused = true}), "ynyyyyyy");
   EXPECT_EQ(answers({.handing_over = true}), "ynnyyOyy");
   EXPECT_EQ(answers({.hung = true}), "ynnyyOyy");
-  EXPECT_EQ(answers({.collecting = true}), "ywnwnwOwOwOwyy");
+  EXPECT_EQ(answers({.collecting = true}), "ywnwnwOwOwOwOy");
   EXPECT_EQ(answers({.collecting = true, .awaited = Error(Errc::unavailable, "n2 is silent")}),
-            "ywUwnwUwUwUwyy");
+            "ywUwnwUwUwUwUy");
   EXPECT_EQ(answers({.sealed = true}), "ynnOOyyy");
   EXPECT_EQ(answers({.blocked = Error(Errc::unavailable, "damaged")}), "yUyyyyyy");
   EXPECT_EQ(answers({.replaced = true}), "ynnyyOyy");
