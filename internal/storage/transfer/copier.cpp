@@ -183,7 +183,7 @@ Task<Result<Listing>> Copier::confirm_history(Listing listing) {
   if (committed) divergence_ = lacks(listing, copy.segments);
   if (divergence_.empty()) {
     NARAD_CO_TRY(divergence_,
-                 co_await compare_histories(env_, context_.calls, std::move(copy), go_on));
+                 co_await compare_histories(env_, context_.calls, std::move(copy), listing, go_on));
   }
   if (divergence_.empty()) {
     // Digest and chunk responses do not name the opening, so check that it is still the same.

@@ -1,5 +1,7 @@
 #include "internal/storage/transfer/histories.h"
 
+#include <algorithm>
+
 #include "internal/core/model/operations/quarantine_reason.h"
 #include "internal/storage/transfer/staging_history.h"
 #include "pkg/async/task_group.h"
@@ -71,13 +73,19 @@ class DamageList {
 }  // namespace
 
 Task<Result<std::string>> compare_histories(Env& env, ReadCalls& owners, CopyInQuestion copy,
-                                            std::function<bool()> go_on) {
+                                            const Listing& listing, std::function<bool()> go_on) {
   DamageList damage;
   for (const StagedSegment& segment : copy.segments) {
     if (!go_on()) co_return Error(Errc::cancelled, "the comparison is no longer needed");
     auto digests = co_await owners.digests(copy.owner, copy.move, segment.base);
-    // Retention took it, or an older owner has none.
-    if (!digests && digests.error().code() == Errc::not_found) continue;
+    if (!digests && digests.error().code() == Errc::not_found) {
+      // An owner without an opening is too old to have digests.
+      if (listing.opening == 0 ||
+          std::ranges::count(listing.segments, segment.base, &ListedSegment::base) == 0)
+        continue;
+      co_return Error(Errc::unavailable, cat("the owner has removed segment ", segment.base,
+                                             " during the comparison"));
+    }
     if (!digests) co_return digests.error();
     const auto damaged =
         copy.may_be_deleted ? damaged_there(segment, digests.value()) : std::vector<BlockInDoubt>();

@@ -21,10 +21,11 @@ struct CopyInQuestion {
   bool may_be_deleted = false;  // the copy may be deleted next, so damage at the owner counts too
 };
 
-// Returns a description of the difference, or an empty string if the owner has all of the copy.
-// Calls `go_on` before each segment and returns `cancelled` if it returns false. Other errors come
-// from the owner or the disk.
+// Returns a description of the difference, or an empty string if the owner has all of the copy. The
+// caller judges the segments that are not in the owner's `listing`. If the owner removes a listed
+// one meanwhile, this fails. Calls `go_on` before each segment and returns `cancelled` if it
+// returns false. Other errors come from the owner or the disk.
 Task<Result<std::string>> compare_histories(Env& env, ReadCalls& owners, CopyInQuestion copy,
-                                            std::function<bool()> go_on);
+                                            const Listing& listing, std::function<bool()> go_on);
 
 }  // namespace narad::transfer

@@ -130,8 +130,8 @@ Task<Result<DisposalCase::Owner>> Worker::ask_owner(std::string node, MoveRef mo
   transfer::CopyInQuestion copy{std::move(node), std::move(move),   staged_path(),
                                 found.log,       std::move(staged), true};
   const auto go_on = [] { return true; };
-  NARAD_CO_TRY(owner.divergence,
-               co_await transfer::compare_histories(env_, context_.source, std::move(copy), go_on));
+  NARAD_CO_TRY(owner.divergence, co_await transfer::compare_histories(
+                                     env_, context_.source, std::move(copy), listing, go_on));
   co_return owner;
 }
 

@@ -189,7 +189,7 @@ Task<Classification> Sweep::compare(StaleCopy copy, const LocalCopy& seen, const
                                     Kinship kinship) {
   Classification decision = classify_stale_copy(seen, owner, terms(copy, kinship));
   if (decision.verdict == SweepVerdict::reclaim && owner.opening != 0)
-    decision = co_await confirm_history(copy, seen, std::move(decision));
+    decision = co_await confirm_history(copy, seen, owner, std::move(decision));
   if (decision.verdict != SweepVerdict::reclaim || terms(copy).remote.empty()) co_return decision;
   co_return co_await confirm_uploads(std::move(copy), seen, std::move(decision));
 }
@@ -213,7 +213,7 @@ Task<Classification> Sweep::confirm_uploads(StaleCopy copy, const LocalCopy& see
 // restored to an earlier state and written to, and the owner was promoted without those writes. Or
 // the owner's files were damaged after they arrived; it rereads them from its device to respond.
 Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& seen,
-                                            Classification decision) {
+                                            const Listing& owner, Classification decision) {
   if (!seen.log || !holds_wanted_records(seen, terms(copy))) co_return decision;
   auto read = [&fs = env_.fs, directory = copy.directory, log = *seen.log] {
     return transfer::read_staged(fs, directory, log);
@@ -234,7 +234,8 @@ Task<Classification> Sweep::confirm_history(StaleCopy copy, const LocalCopy& see
   transfer::CopyInQuestion question{
       copy.owner, outside, copy.directory, *seen.log, std::move(segments.value()), true};
   const auto go_on = [] { return true; };
-  auto divergence = co_await transfer::compare_histories(env_, owners_, std::move(question), go_on);
+  auto divergence =
+      co_await transfer::compare_histories(env_, owners_, std::move(question), owner, go_on);
   if (!divergence)
     co_return Classification{SweepVerdict::defer, std::string(divergence.error().text())};
   if (divergence.value().empty()) co_return decision;

@@ -106,7 +106,7 @@ class Sweep {
   Task<bool> sweep_one(StaleCopy copy);
   Task<Classification> classify(StaleCopy copy, LocalCopy& seen);
   Task<Classification> classify_by_owner(StaleCopy copy, LocalCopy& seen);
-  Task<Classification> confirm_history(StaleCopy copy, const LocalCopy& seen,
+  Task<Classification> confirm_history(StaleCopy copy, const LocalCopy& seen, const Listing& owner,
                                        Classification decision);
   Task<Classification> compare(StaleCopy copy, const LocalCopy& seen, const Listing& owner,
                                Kinship kinship);

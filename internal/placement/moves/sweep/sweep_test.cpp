@@ -142,6 +142,7 @@ class FakeOwner final : public transfer::ReadCalls {
     co_return to_text(ByteView(bytes).subspan(from, length));
   }
   Task<Result<SegmentDigests>> digests(std::string, MoveRef, Offset base) override {
+    if (has_freed) co_return Error(Errc::not_found, "no such segment");
     const Bytes bytes = file(base);
     seglog::BlockDigester digester(kSweptLog);
     digester.update(bytes);
@@ -158,8 +159,9 @@ class FakeOwner final : public transfer::ReadCalls {
   std::vector<std::string> asked;
   FileSystem* fs = nullptr;  // where its log lies
   std::string directory;
-  bool damaged = false;  // it cannot vouch for its first block
-  bool garbles = false;  // its bytes do not match its digests
+  bool damaged = false;    // it cannot vouch for its first block
+  bool garbles = false;    // its bytes do not match its digests
+  bool has_freed = false;  // its segments, since the listing
 };
 
 class FakePlace final : public StaleCopyStore {
@@ -291,6 +293,14 @@ TEST(Sweep, OwnersBytesDoNotMatchItsDigest_TheCopyStays) {
   world.write_logs("others ");
   world.owner.garbles = true;
   EXPECT_EQ(world.run(), 1u);
+  EXPECT_EQ(world.place.events, SweepWorld::Events{"inspect"});
+}
+
+TEST(Sweep, OwnerFreesItsOtherRecordsAfterTheListing_TheCopyStays) {
+  SweepWorld world;
+  world.write_logs("others ");
+  world.owner.has_freed = true;
+  EXPECT_EQ(world.run(), 1U);
   EXPECT_EQ(world.place.events, SweepWorld::Events{"inspect"});
 }
 
