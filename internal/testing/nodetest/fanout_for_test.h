@@ -14,7 +14,7 @@ namespace narad::node {
 struct CommitScript {
   std::function<bool(const TopicPartition&)> refuse;  // without committing
   int answers_to_lose = 0;                            // after committing
-  bool holds_answers = false;  // after committing, while this is set
+  bool holds_answers = false;                         // after committing, while this is set
   std::vector<std::size_t> sizes;                     // of the batches that were committed
 };
 
