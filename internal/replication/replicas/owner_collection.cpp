@@ -2,6 +2,7 @@
 // journal of leases afterwards. collection.h decides how long that takes.
 #include <algorithm>
 
+#include "internal/core/model/topics/holders.h"
 #include "internal/replication/replicas/owner.h"
 #include "internal/storage/partitions/replicated_state.h"
 #include "pkg/base/text.h"
