@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "cmd/flags/flags.h"
-#include "internal/testing/simtest/world.h"
+#include "internal/testing/simtest/world/world.h"
 #include "pkg/base/text.h"
 
 namespace {

@@ -1,6 +1,6 @@
 #pragma once
 // MoveHooks lets the simulation replace parts of moves with planted bugs
-// (internal/testing/simtest/defects.h). All hooks are empty in production.
+// (internal/testing/simtest/faults/defects.h). All hooks are empty in production.
 #include <functional>
 #include <memory>
 

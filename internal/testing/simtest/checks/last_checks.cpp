@@ -4,8 +4,8 @@
 
 #include "internal/core/model/names.h"
 #include "internal/offline/fsck/check.h"
-#include "internal/testing/simtest/disks.h"
-#include "internal/testing/simtest/padding.h"
+#include "internal/testing/simtest/faults/disks.h"
+#include "internal/testing/simtest/faults/padding.h"
 #include "pkg/base/text.h"
 
 namespace narad::simtest::swarm {

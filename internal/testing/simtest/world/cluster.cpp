@@ -5,8 +5,8 @@
 
 #include "internal/core/config/defaults.h"
 #include "internal/node/node.h"
-#include "internal/testing/simtest/disks.h"
-#include "internal/testing/simtest/padding.h"
+#include "internal/testing/simtest/faults/disks.h"
+#include "internal/testing/simtest/faults/padding.h"
 #include "pkg/env/process.h"
 #include "pkg/objstore/sim/server.h"
 #include "pkg/sqlite/database.h"

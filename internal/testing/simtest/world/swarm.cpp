@@ -6,7 +6,7 @@
 #include "internal/testing/simtest/faults/operator.h"
 #include "internal/testing/simtest/workloads/choices.h"
 #include "internal/testing/simtest/workloads/family.h"
-#include "internal/testing/simtest/world.h"
+#include "internal/testing/simtest/world/world.h"
 
 namespace narad::simtest {
 namespace swarm {
