@@ -197,8 +197,9 @@ struct Ingress::Impl {
   std::shared_ptr<WalWriter> writer;
   std::shared_ptr<CheckpointFile> checkpoint_file;
 
-  OriginId writing_origin{0};  // of the next group
-  // The earlier origins of this process, each with the sequence at which it ends.
+  OriginId writing_origin{0};                // of the next group
+  std::optional<OriginId> inherited_origin;  // see Inspection::whole_origin
+  // That origin, and the earlier ones of this process, each with the sequence at which it ends.
   std::map<OriginId, Sequence> ended_origins;
   std::optional<Sequence> unreadable;  // a read from here has failed
 
@@ -617,6 +618,8 @@ void Ingress::Impl::opened(Opened files) {
                    {"bytes", found.cut->bytes}, {"first_sequence", found.cut->first_lost});
   }
   origins = found.origins;
+  inherited_origin = found.whole_origin;
+  if (inherited_origin) ended_origins.emplace(*inherited_origin, found.next);
   sealed.assign(found.segments.begin(), found.segments.end());
   sealed_bytes = 0;
   for (const SegmentInfo& segment : sealed) sealed_bytes += segment.bytes;
@@ -889,6 +892,10 @@ DispatchedRecords Ingress::dispatched() const {
 
 bool Ingress::vouches_for(OriginId origin) const {
   return origin == impl_->writing_origin || impl_->ended_origins.contains(origin);
+}
+
+bool Ingress::has_begun(OriginId origin) const {
+  return vouches_for(origin) && origin != impl_->inherited_origin;
 }
 
 Claim Ingress::claim(OriginId origin) const {

@@ -133,9 +133,12 @@ class Ingress {
   // Returns the records that this node knows to be dispatched.
   DispatchedRecords dispatched() const;
 
-  // Returns whether this process began the origin. Only then is it certain that none of its records
-  // is missing: a WAL that was repaired looks like one that was compacted.
+  // Returns whether it is certain that no record of the origin is missing. A WAL that was repaired
+  // looks like one that was compacted, so that holds only for the origins of this process, and for
+  // Inspection::whole_origin.
   bool vouches_for(OriginId origin) const;
+  // Returns whether this process began the origin. Otherwise a mirror may have dispatched it too.
+  bool has_begun(OriginId origin) const;
   Claim claim(OriginId origin) const;
   // Returns the sequence from which a restart would dispatch.
   Sequence stored_checkpoint() const;

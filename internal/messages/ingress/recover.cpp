@@ -152,6 +152,8 @@ class Inspector {
     }
     const SegmentHeader& header = scan.header.header;
     out_.origins.push_back(header.origin);
+    any_compacted_ = any_compacted_ || header.compacted.has_value();
+    if (last) out_.whole_origin = header.origin;
     if (header.first != named.first) {
       return damaged(directory_, cat(named.name, " says in its header that it begins with record ",
                                      header.first));
@@ -243,6 +245,7 @@ class Inspector {
     const bool unread = named_.empty();
     out_.clean =
         checkpoint.clean_end.value() != 0 && !out_.cut && (unread || next_ == checkpoint.clean_end);
+    if (!out_.clean || any_compacted_) out_.whole_origin.reset();
     if (!unread && next_ < checkpoint.lowest) {
       out_.remarks.push_back(
           cat("the records end before ", next_, ", but all below ", checkpoint.lowest,
@@ -256,6 +259,7 @@ class Inspector {
   const std::string directory_;
   std::vector<Named> named_;
   bool have_checkpoint_ = false;
+  bool any_compacted_ = false;
   Sequence next_{1};
   Inspection out_;
 };

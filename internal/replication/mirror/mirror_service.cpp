@@ -15,6 +15,7 @@ namespace {
 constexpr Nanos kClaimInterval = std::chrono::milliseconds(250);
 constexpr Nanos kLastClaimsInterval = std::chrono::milliseconds(10);
 constexpr Nanos kClaimDeadline = std::chrono::seconds(1);
+constexpr Nanos kSourceStartMax = std::chrono::seconds(30);
 constexpr Nanos kListRetry = std::chrono::seconds(10);
 // A file that still takes writes is removed only after this long without one, because the first
 // write to a new file costs more syncs.
@@ -48,9 +49,10 @@ Service::Service(Env& env, std::string node_id, StoreOptions options, Uses uses)
     : env_(env),
       uses_(uses),
       sender_(env, std::move(node_id), uses.metastore, uses.caller, uses.registry),
-      store_(
-          env, std::move(options),
-          [this](Store::Stream& stream) { tasks_.spawn("mirror: watch", watch_stream(stream)); }),
+      store_(env, std::move(options),
+             [this](Store::Stream& stream) {
+               tasks_.spawn("mirror: watch", watch_stream(stream, !store_.is_open()));
+             }),
       tasks_(env) {
   uses_.registry.counter("narad_mirror_refused_total");
   uses_.registry.counter("narad_mirror_dispatched_total");
@@ -83,7 +85,7 @@ dispatch::CommitTarget& Service::start(const ingress::Ingress& wal, dispatch::Co
     const bool is_mirrored =
         mirrors_needed(*uses_.metastore.view(), to.topic, batch.incarnation) > 0;
     if (is_mirrored) dispatched_at_ = env_.clock.mono();
-    batch.keeps_mark = is_mirrored && !wal.vouches_for(batch.origin);
+    batch.keeps_mark = is_mirrored && !wal.has_begun(batch.origin);
     if (batch.keeps_mark) repeats_until_ = env_.clock.mono() + ClaimWatch::kUnclaimedMax;
   };
   own_target_ = std::make_unique<EditingTarget>(target, keep_mark);
@@ -187,9 +189,19 @@ RaftIndex Service::outlived() {
   return removals_.outlived(removal, {wal_->checkpoint(), wal_->durable_end(), has_orphans});
 }
 
-Task<void> Service::watch_stream(Store::Stream& stream) {
+// After a stop of all nodes, a silent source may be about to start, and to dispatch its records.
+bool Service::may_be_starting(const std::string& source) {
+  if (source.empty()) return false;
+  const Nanos now = env_.clock.mono();
+  if (!caught_up_at_ && uses_.metastore.caught_up()) caught_up_at_ = now;
+  return !caught_up_at_ || (now < *caught_up_at_ + kSourceStartMax &&
+                            uses_.metastore.view()->members.contains(source));
+}
+
+Task<void> Service::watch_stream(Store::Stream& stream, bool is_inherited) {
   const OriginId origin = stream.origin;
   Watch& watch = watches_.try_emplace(origin, env_.clock.mono()).first->second;
+  watch.awaits_source = is_inherited;
   do {
     (void)co_await began_leaving_.wait_for(is_leaving_ ? kLastClaimsInterval : kClaimInterval);
     const bool was_leaving = is_leaving_;
@@ -198,6 +210,8 @@ Task<void> Service::watch_stream(Store::Stream& stream) {
       if (!file->contents) note(watch, *file, co_await store_.index(stream, file));
     }
     ingress::Claim answer = co_await ask_source(stream, watch);
+    watch.awaits_source = watch.awaits_source && may_be_starting(stream.source);
+    if (watch.awaits_source) watch.claims = ClaimWatch(env_.clock.mono());
     const bool abandoned = watch.claims.abandoned(answer, highest_in(stream), env_.clock.mono());
     watch.unclaimed = answer.end == Sequence(0);
     if (!watch.unclaimed) watch.report = std::make_shared<const ingress::Claim>(std::move(answer));
@@ -221,7 +235,9 @@ Task<ingress::Claim> Service::ask_source(const Store::Stream& stream, Watch& wat
     answer = co_await uses_.caller.call(stream.source, peer::Lane::control, call, kClaimDeadline);
   if (answer ? answer.value().status != 200 : answer.error().code() == Errc::unavailable)
     answer = co_await uses_.caller.call(stream.source, peer::Lane::replica, call, kClaimDeadline);
-  if (!answer && answer.error().has(peer::kExcluded)) watch.claims.give_up();
+  const bool is_excluded = !answer && answer.error().has(peer::kExcluded);
+  if (is_excluded) watch.claims.give_up();
+  if (is_excluded || (answer && answer.value().status == 200)) watch.awaits_source = false;
   if (!answer || answer.value().status != 200) co_return ingress::Claim{};
   Result<ingress::Claim> claim = decode_claim(answer.value().body);
   if (!claim) co_return ingress::Claim{};

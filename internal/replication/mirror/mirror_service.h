@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "internal/cluster/peer/server.h"
@@ -33,8 +34,7 @@ class Service {
   // that mirrored records of an earlier process do not raise their origin's mark.
   dispatch::CommitTarget& start(const ingress::Ingress& wal, dispatch::CommitTarget& target,
                                 dispatch::Options dispatch);
-  // Takes no more writes, and waits until the running sources have dispatched what it holds. A
-  // record that outlasts a stop of both nodes is stored by each.
+  // Takes no more writes, and waits until the running sources have dispatched what it holds.
   Task<void> leave(Deadline deadline);
   // Call once the WAL is dispatched. Gives this node's mirrors the time to learn that.
   Task<void> await_last_claims();
@@ -55,8 +55,9 @@ class Service {
     ClaimWatch claims;
     // The last claim that vouched for anything. What it reports as dispatched stays so.
     std::shared_ptr<const ingress::Claim> report = std::make_shared<const ingress::Claim>();
-    bool unclaimed = false;  // the last question got no claim
-    bool is_left = false;    // it has had no claim in a whole round since leave()
+    bool unclaimed = false;      // the last question got no claim
+    bool awaits_source = false;  // the stream is from an earlier process, and its source is silent
+    bool is_left = false;        // it has had no claim in a whole round since leave()
     std::unique_ptr<Takeover> takeover;
     std::string trouble;  // the last error that was logged
   };
@@ -65,7 +66,8 @@ class Service {
   Task<http::Response> serve_write(std::string source, std::string body);
   Task<http::Response> serve_room();
   Task<void> open_store();
-  Task<void> watch_stream(Store::Stream& stream);
+  bool may_be_starting(const std::string& source);
+  Task<void> watch_stream(Store::Stream& stream, bool is_inherited);
   Task<ingress::Claim> ask_source(const Store::Stream& stream, Watch& watch);
   Task<void> drop_reported(Store::Stream& stream, Watch& watch);
   void begin_takeover(Store::Stream& stream, Watch& watch);
@@ -86,6 +88,7 @@ class Service {
   RemovalWatch removals_;
   Nanos repeats_until_ = Nanos::min();  // its mirrors may not have noticed this node's restart
   Nanos dispatched_at_ = Nanos::min();  // a mirrored record of this node's WAL
+  std::optional<Nanos> caught_up_at_;   // when may_be_starting() first saw current metadata
   bool is_leaving_ = false;
   Event began_leaving_{env_};
   TaskGroup tasks_;

@@ -91,6 +91,7 @@ enum class Stop : std::uint8_t {
   none,
   handing_over,  // it grants no lease
   leaving,       // it follows only where the in-sync set cannot spare it
+  departed,      // it follows nowhere
 };
 
 class Context {
@@ -191,6 +192,8 @@ class Context {
   Event changed;  // notified when the first barrier has completed, and after each new view
   Stats stats;
   Stop stop = Stop::none;
+  // The nodes that have announced their departure (departures.h).
+  std::multiset<std::string> departing;
   // The closed partitions whose hand-over is being proposed. `changed` is notified of a removal.
   std::multiset<TopicPartition> given_away;
   // The partitions whose owner has withdrawn a tail. Their next epoch begins with a seal.

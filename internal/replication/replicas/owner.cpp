@@ -156,7 +156,7 @@ Task<Result<bool>> Owner::begin_epoch(Row row) {
     co_return Error(Errc::unavailable, std::string(kAwaitsPromotion));
   }
   // The marker would tell the next process that this one has collected the consumer state.
-  if (context_.stop == Stop::leaving && withholds_ && collection_.knowledge == Knowledge::none) {
+  if (context_.stop >= Stop::leaving && withholds_ && collection_.knowledge == Knowledge::none) {
     refuse("its owner is stopping");
     co_return Error(Errc::unavailable, core_.refusal());
   }
@@ -392,6 +392,10 @@ void Owner::update() {
   OwnerCore::Update todo =
       core_.update(*row, row.min_in_sync, own_log(), context_.env.clock.mono());
   core_.check_invariants();
+  if (is_flushed_ || awaits_departure()) {
+    todo.accept = false;
+    if (log_->accepts_commits()) log_->hold_commits();
+  }
   if (todo.commit) {
     log_->commit_up_to(*todo.commit);
     news_.notify_all();

@@ -55,8 +55,13 @@ class Owner final : public storage::ReplicaRole,
   void begin_hand_over(std::vector<PartitionReplica> successors, bool leave);
   // Returns once no hand-over is running.
   Task<void> hand_over_ended();
-  // Sends the followers all that they lack. Returns once they have it, or the deadline has passed.
+  // Writes no more records, and sends the followers all that they lack. Returns once they have it,
+  // or the deadline has passed.
   Task<void> flush(Deadline deadline);
+  // Call when Context::departing has changed.
+  void departures_changed();
+  // Whether commits still depend on a follower that is departing.
+  bool awaits_departure() const;
 
   // Fills in how far the partition's move has got with its copies.
   void report_move(wire::MoveReport& report) const;
@@ -128,6 +133,11 @@ class Owner final : public storage::ReplicaRole,
   // Waits while the move that adds this follower is paused, or ahead of its own rate limit.
   Task<void> pace_move(std::size_t follower);
 
+  // Whether the follower is in sync, and its node has announced its departure.
+  bool is_departing(std::size_t follower) const;
+  // Whether it is, and no written record waits for it.
+  bool may_depart(std::size_t follower) const;
+
   Task<void> send_to(std::size_t follower);
   Task<void> wait_for_news(std::size_t follower);
   // `fast` says whether the follower's last call was, and is updated.
@@ -190,6 +200,7 @@ class Owner final : public storage::ReplicaRole,
   bool withdrawing_ = false;
   bool changing_disks_ = false;
   std::unique_ptr<MoveProgress> move_;  // null until the partition first moves
+  bool is_flushed_ = false;
   bool stopped_ = false;
   std::deque<seglog::Chunk>
       recent_;  // the writes that are not committed yet; the last may be unsynced

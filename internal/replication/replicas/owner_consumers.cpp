@@ -62,6 +62,8 @@ Task<Result<void>> Owner::share_consumers(Nanos timeout) {
 
 // Commits may be refused for one follower while another, which may take over, still works.
 Task<void> Owner::flush(Deadline deadline) {
+  is_flushed_ = true;
+  update();
   keep_granted_leases();
   stored_leases_.seal();
   (void)co_await capture_now(deadline);
@@ -69,7 +71,7 @@ Task<void> Owner::flush(Deadline deadline) {
   news_.notify_all();
   (void)co_await progress_.wait_until(deadline, [&] {
     return stopped_ ||
-           (core_.handing() == Handing::no && !changing_disks_ &&
+           (core_.handing() == Handing::no && !changing_disks_ && !log_->writing_since() &&
             !(leases_.is_awaited() && leases_.has_work()) && !core_.owes_followers(own_log()));
   });
 }

@@ -73,11 +73,35 @@ void Owner::call_followers() {
   news_.notify_all();
 }
 
+void Owner::departures_changed() {
+  update();
+  news_.notify_all();
+}
+
+bool Owner::is_departing(std::size_t follower) const {
+  const PartitionReplica& replica = core_.follower(follower).replica;
+  const Row row = context_.departing.contains(replica.node) ? current() : Row{};
+  return row && row->is_in_sync(replica);
+}
+
+bool Owner::may_depart(std::size_t follower) const {
+  return is_departing(follower) &&
+         (core_.follower(follower).failing ||
+          (!log_->writing_since() && core_.end_of(follower) == log_->view()->end()));
+}
+
+bool Owner::awaits_departure() const {
+  for (std::size_t i = 0; i < core_.followers(); ++i) {
+    if (!core_.follower(i).failing && is_departing(i)) return true;
+  }
+  return false;
+}
+
 Task<void> Owner::wait_for_news(std::size_t follower) {
   std::optional<Deadline> due;
   for (;;) {
     const OwnerCore::News news = core_.news_for(follower, own_log());
-    if (news == OwnerCore::News::urgent) break;
+    if (news == OwnerCore::News::urgent || may_depart(follower)) break;
     if (news == OwnerCore::News::none) {
       co_await news_.wait();
       continue;
@@ -98,6 +122,8 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
   const PartitionReplica& replica = core_.follower(follower).replica;
   Row row = current();
   if (!row) co_return Error(Errc::not_owner, "the ownership has ended");
+  if (may_depart(follower))
+    co_return Error(Errc::unavailable, cat("node ", replica.node, " is stopping"));
 
   AppendCall call;
   call.to = {id_, incarnation_, replica.disk};

@@ -66,7 +66,8 @@ Service::Service(Env& env, Options options, metastore::Proposer& metastore,
     : context_(env, options, metastore, partitions, caller),
       followers_(context_),
       hand_overs_(context_),
-      tasks_(env) {
+      tasks_(env),
+      departures_(context_, caller, tasks_) {
   partitions.replicate_with(this);
   context_.handing_over = [this](const TopicPartition& id, Incarnation incarnation) {
     tasks_.spawn("replication: wake successor", wake_successor(id, incarnation));
@@ -84,6 +85,7 @@ void Service::add_routes(peer::Server& server) {
   };
   add(kStatePath, serve_state);
   add(kAppendPath, serve_append);
+  departures_.add_route(server);
 }
 
 void Service::start() {
@@ -106,6 +108,7 @@ Task<void> Service::stop() {
       flushes.add(flush_owner(std::move(owner), deadline));
   }
   co_await flushes.run();
+  co_await departures_.depart();
   context_.partitions.replicate_with(nullptr);
   co_await tasks_.stop();
   // Otherwise an owner would propose to drop its followers once the connections are closed.

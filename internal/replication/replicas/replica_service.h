@@ -10,6 +10,7 @@
 #include "internal/cluster/peer/server.h"
 #include "internal/core/wire/move_messages.h"
 #include "internal/replication/replicas/context.h"
+#include "internal/replication/replicas/departures.h"
 #include "internal/replication/replicas/follower.h"
 #include "internal/replication/replicas/hand_overs.h"
 #include "pkg/async/task_group.h"
@@ -26,7 +27,8 @@ class Service final : private storage::ReplicaHost {
   void start();
   // Gives this node's partitions to other replicas. Call it while consumers can still ack.
   Task<void> hand_over_all() { return hand_overs_.before_stop(); }
-  // Gives the followers a moment to receive the last acks, and then ends all calls to other nodes.
+  // Gives the followers a moment to receive the last acks, announces this node's departure, and
+  // then ends all calls to other nodes.
   Task<void> stop();
 
   // Returns what a replica on this or another node holds. Opens its log if necessary.
@@ -65,6 +67,7 @@ class Service final : private storage::ReplicaHost {
   std::set<TopicPartition> resigning_;
   std::set<std::string> catching_up_;  // nodes
   TaskGroup tasks_;
+  Departures departures_;
 };
 
 }  // namespace narad::replication

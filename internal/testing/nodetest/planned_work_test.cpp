@@ -167,6 +167,21 @@ TEST_F(PlannedWork, AStopMeetsADeadLetter_ItIsStoredOnce) {
   EXPECT_EQ(progress(parent).backlog, 0U);
 }
 
+TEST_F(PlannedWork, AFollowerThatAChildNeedsHasStopped_TheChildGetsItsCopyOnce) {
+  const Topic child = create_child("billing");
+  place(child, 2);
+  set(child, &metastore::TopicPatch::replication_factor, 2U);
+  wait_until([&] { return row(child).in_sync.size() == 2 && !row(child).moving(); });
+  produce(1);
+  c.sim.run_for(5s);
+  const int follower = row(child).replica_on("n1") != nullptr ? 1 : 3;
+  stop_in_order(follower);
+  produce(1);
+  c.sim.run_for(5s);
+  boot({follower});
+  EXPECT_EQ(received(child), numbers(0, 2));
+}
+
 TEST_F(PlannedWork, ATargetNeverAnswers_TheStopStillHandsOver) {
   replicate();
   create_child("billing");
@@ -176,6 +191,18 @@ TEST_F(PlannedWork, ATargetNeverAnswers_TheStopStillHandsOver) {
   const auto stopped = begin_stop(2);
   EXPECT_TRUE(c.sim.run_until([&] { return *stopped; }, 4s));
   EXPECT_NE(owner_of(c, parent), 2);
+}
+
+TEST_F(PlannedWork, AMessageWaitsForItsPartitionThroughAStopOfAllNodes_ItIsStoredOnce) {
+  set(parent, &metastore::TopicPatch::replication_factor, 2U);
+  wait_until([&] { return row(parent).in_sync.size() == 2 && !row(parent).moving(); });
+  produce(1);
+  stop_in_order(2);
+  produce(5);
+  for (const int node : {1, 3}) stop_in_order(node);
+  boot({2, 3});
+  boot({1});
+  EXPECT_EQ(received(parent), numbers(0, 6));
 }
 
 TEST_F(PlannedWork, AllNodesStopRightAfterAProduce_TheMessageIsStoredOnce) {

@@ -47,13 +47,6 @@ constexpr BreachRule kExemptions[] = {
      without_window, kNodeFailure, kOwner, carry, 0s},
 };
 
-constexpr BreachRule kKnownFindings[] = {
-    {"a stop repeats a message whose partition takes no commits", "", "", kStoredOnce,
-     without_window, kOrderlyStop, kNeededOnPath, produce, 1s},
-    {"a stop of a replica that its target needs repeats a copy", "", "", kStoredOnce,
-     without_window, kOrderlyStop, kNeededOnPath, copy, 0s},
-};
-
 bool intersect(const PartitionSet& a, const PartitionSet& b) {
   return std::ranges::any_of(a, [&](const auto& item) {
     const auto other = b.find(item.first);
@@ -99,7 +92,7 @@ std::string_view to_string(Promise promise) {
 
 std::span<const BreachRule> exemptions() { return kExemptions; }
 
-std::span<const BreachRule> known_findings() { return kKnownFindings; }
+std::span<const BreachRule> known_findings() { return {}; }
 
 const BreachRule* find_rule(std::span<const BreachRule> rules, const Breach& breach,
                             std::span<const Incident> incidents) {
