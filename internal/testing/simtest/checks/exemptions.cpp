@@ -58,7 +58,6 @@ bool has_struck(const BreachRule& rule, const Incident& fault, const Breach& bre
   if ((fault.cause & rule.causes) == 0) return false;
   const bool by_partition =
       (rule.roles & kAnyNode) != 0 ||
-      ((rule.roles & kNeededOnPath) != 0 && intersect(breach.path, fault.halted)) ||
       ((rule.roles & kOwner) != 0 && intersect(breach.home, fault.owned)) ||
       ((rule.roles & kReplicaOnPath) != 0 && intersect(breach.path, fault.replicated));
   return std::ranges::any_of(breach.moments, [&](const Moment& moment) {

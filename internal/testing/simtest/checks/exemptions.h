@@ -40,7 +40,8 @@ enum Cause : std::uint8_t {
   kSilence = 1U << 2U,  // a hung process or disk, or a broken link
   kFullDisk = 1U << 3U,
   kStoreOutage = 1U << 4U,
-  kPowerCut = 1U << 5U,
+  kPowerCut = 1U << 5U,  // also one that destroys the disk
+  kHarmless = 1U << 6U,  // a wrong clock or a slow link, which excuse nothing
 };
 inline constexpr unsigned kNodeFailure = kCrash | kPowerCut | kSilence | kFullDisk;
 
@@ -53,7 +54,6 @@ struct Incident {
   Span span;
   std::set<int> nodes;
   PartitionSet owned = {}, replicated = {};  // by one of those nodes, at any time of the span
-  PartitionSet halted = {};                  // left with fewer than min_in_sync running replicas
 };
 
 // One broken promise about one message.
@@ -70,13 +70,7 @@ struct Breach {
 // A rule applies if a fault with one of its causes has struck a node in one of its roles, near a
 // moment of its kind.
 struct BreachRule {
-  enum Role : std::uint8_t {
-    kOwner = 1,
-    kReplicaOnPath = 2,
-    kEntrance = 4,
-    kAnyNode = 8,
-    kNeededOnPath = 16
-  };
+  enum Role : std::uint8_t { kOwner = 1, kReplicaOnPath = 2, kEntrance = 4, kAnyNode = 8 };
   enum class Topics : std::uint8_t { all, unordered, without_window };
 
   std::string_view name;

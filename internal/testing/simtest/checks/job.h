@@ -104,6 +104,7 @@ struct Job {
   std::optional<Place> place = {};
   bool changed_unseen = false;  // before its place was known, so a duplicate can pass for it
   bool may_be_carried = false;  // to another offset, because it waits long
+  bool is_salvaged = false;     // so it has not come through a parent
   bool may_vanish = false;      // its topic is fanout_only
   std::vector<Moment> moments;
   std::vector<std::string> story;

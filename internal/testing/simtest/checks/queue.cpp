@@ -102,6 +102,13 @@ bool Queue::is_steady(const Job& job) const {
          (!job.lease || job.is_held(judge_.now() + kLong / 2));
 }
 
+bool Queue::is_long_finished(const Job& job) const {
+  const Time settled = judge_.now() - 7s;
+  return job.ending == Ending::acked && job.place && job.due_is_delay && !job.may_be_carried &&
+         (dead_letters_ == nullptr || !dead_letters_->jobs_.contains(job.content.number)) &&
+         job.moments.back().span.to < settled && !judge_.has_failure_in({job.born, judge_.now()});
+}
+
 bool Queue::may_be_freed(const Job& job) const {
   const bool lacked_space = std::ranges::count(judge_.incidents, kFullDisk, &Incident::cause) > 0;
   const bool was_redriven = std::ranges::count(job.moments, Moment::Of::copy, &Moment::of) > 0;
@@ -221,7 +228,8 @@ void Queue::lose_track(std::size_t number, bool owed) {
 
 Breach Queue::breach_of(Promise promise, const Job& job) const {
   Breach breach{promise, settings_.ordered, settings_.window > 0s};
-  breach.first_has_window = (parent_ != nullptr ? parent_ : this)->settings_.window > 0s;
+  breach.first_has_window =
+      (parent_ != nullptr && !job.is_salvaged ? parent_ : this)->settings_.window > 0s;
   breach.may_be_duplicate = promise != kNotLost && promise != kNotAltered &&
                             promise != kDelayHolds && (job.changed_unseen || job.may_be_carried);
   breach.home[name_] = job.place ? std::uint64_t{1} << job.place->partition : UINT64_MAX;

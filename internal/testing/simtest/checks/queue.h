@@ -68,6 +68,8 @@ class Queue {
 
   // ---- responses
   void accepted(const Content& content, const Response& response);
+  // REQUIRES: is_long_finished(job)
+  void salvaged(Job& job, const Response& response);
   void maybe_accepted(const Content& content);
   // Returns the leases of strays.
   std::vector<Lease> delivered(const std::vector<Sighting>& batch, const Response& response);
@@ -103,6 +105,8 @@ class Queue {
   std::vector<Job*> deliverable();
   // Whether the message stays as it is until the client changes it.
   bool is_steady(const Job& job) const;
+  // Whether it was acked after a plain life in this topic, and no fault can bring it back.
+  bool is_long_finished(const Job& job) const;
   bool may_be_freed(const Job& job) const;
   // Returns when the last short lease ends, or the last copy arrives.
   Time rests_at();

@@ -25,6 +25,15 @@ void Queue::accepted(const Content& content, const Response& response) {
   if (child_ != nullptr) copy_to_child(job, response.span);
 }
 
+// The copies from a parent are not ordered with it.
+void Queue::salvaged(Job& job, const Response& response) {
+  store(job.content, response.span, {{Moment::Of::produce, response.span, response.via}},
+        "salvaged");
+  job.is_salvaged = true;
+  if (parent_ == nullptr) job.rank = ++last_rank_;
+  judge_.reach.hit("seen: a salvaged message");
+}
+
 void Queue::maybe_accepted(const Content& content) {
   lose_track(content.number, false);
   if (child_ != nullptr) child_->lose_track(content.number, false);

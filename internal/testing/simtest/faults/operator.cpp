@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/core/model/feature_level.h"
+#include "internal/testing/simtest/faults/disks.h"
 #include "pkg/base/text.h"
 
 namespace narad::simtest::swarm {
@@ -31,6 +32,9 @@ std::span<const Operator::Action> Operator::actions() {
       {"stall_disk", false, false, true, &Operator::stall_disk},
       {"fill_disk", false, false, true, &Operator::fill_disk},
       {"fill_all_disks", false, true, false, &Operator::fill_all_disks},
+      {"lose_disk", false, true, false, &Operator::lose_disk},
+      {"wrong_clock", false, true, true, &Operator::wrong_clock},
+      {"slow_link", false, true, true, &Operator::slow_link},
       {"break_store", false, false, false, &Operator::break_store},
   };
   return kActions;
@@ -99,16 +103,24 @@ Task<void> Operator::carry_out(const Action& action, const sim::Fault& line) {
   random_ = sim::Rng(static_cast<std::uint64_t>(line.number));
   NARAD_LOG_INFO(cluster_.client_env().log, "action", {"kind", line.kind}, {"node", node_});
   cluster_.judge.reach.hit("action: " + line.kind);
+  action_ = action.name;
   co_await (this->*action.run)();
-  if (!incident_) co_return;
-  for (const auto& [topic, bits] : cluster_.judge.incidents[*incident_].replicated) {
-    const auto row = cluster_.newest()->topics.get(topic);
-    if (row && row->assignments.size() == 1) cluster_.judge.meet(topic, std::string(action.name));
-  }
-  cluster_.end_incident(*std::exchange(incident_, std::nullopt));
+  if (incident_) cluster_.end_incident(*std::exchange(incident_, std::nullopt));
+}
+
+// With no nodes, the action meets all topics.
+void Operator::meet_topics_on(const std::set<int>& nodes) {
+  each_log(cluster_.newest().get(), [&](const LogName&, const Topic& topic, const Assignment& row) {
+    const auto has_copy = [&](int node) {
+      return row.disk_on(cluster_.machine(node).host()) != nullptr;
+    };
+    if (topic.partitions == 1 && (nodes.empty() || std::ranges::any_of(nodes, has_copy)))
+      cluster_.judge.meet(topic.name, std::string(action_));
+  });
 }
 
 void Operator::begin(Cause cause, std::set<int> nodes) {
+  if (!action_.empty()) meet_topics_on(nodes);
   incident_ = cluster_.begin_incident(cause, std::move(nodes));
 }
 
@@ -117,7 +129,8 @@ Task<void> Operator::let_last() {
   if (!is_over_)
     co_return co_await client_.wait(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 10'000));
   const bool was_in_rotation = cluster_.member(node_).in_rotation;
-  if (cluster_.judge.incidents[*incident_].nodes.size() == 1)
+  if (const Incident& fault = cluster_.judge.incidents[*incident_];
+      fault.nodes.size() == 1 && fault.cause != kHarmless)
     cluster_.member(node_).in_rotation = false;
   cluster_.tolerate();
   while (!is_over_()) co_await client_.wait(100ms);
@@ -169,6 +182,7 @@ Task<void> Operator::restart_all() {
 }
 
 Task<void> Operator::restart_at_end() {
+  action_ = {};
   co_await restart_all();
   cluster_.end_incident(*std::exchange(incident_, std::nullopt));
 }
@@ -192,6 +206,7 @@ Task<void> Operator::leave() {
   member.leaves = reply.status == 204 || reply.unsure;
   if (!member.leaves) co_return;
   member.in_rotation = false;
+  meet_topics_on({node_});
   co_await await("a decommission", 4min, [&] { return !member.joined; });
   cluster_.judge.reach.hit("seen: a decommission");
 }
@@ -293,6 +308,49 @@ Task<void> Operator::fill(std::vector<int> nodes) {
 Task<void> Operator::fill_disk() { return fill({node_}); }
 
 Task<void> Operator::fill_all_disks() { return fill(cluster_.joined()); }
+
+// The node returns with empty disks. The promise covers one such node at a time.
+Task<void> Operator::lose_disk() {
+  co_await await_in_sync();
+  begin(kPowerCut, {node_});
+  sim::Machine& machine = cluster_.machine(node_);
+  machine.kill_soon(Kill::power_cut);
+  co_await client_.wait(1ms);
+  machine.disk().wipe();
+  cluster_.prepare_disks(node_);
+  co_await let_last();
+  cluster_.start(node_);
+  const std::vector<int> nodes{node_};
+  co_await await_ready(nodes);
+  co_await client_.wait(5s);
+  co_await await_in_sync();
+}
+
+// In half of the cases, the node restarts with that clock.
+Task<void> Operator::wrong_clock() {
+  constexpr Time kErrors[] = {30s, 4min, 10min, 3h, 365 * 24h};
+  const Time error = kErrors[random_.below(std::size(kErrors))] * (random_.below(2) == 0 ? 1 : -1);
+  begin(kHarmless, {node_});
+  cluster_.machine(node_).clock().step_wall(error);
+  if (random_.below(2) == 0) {
+    const std::vector<int> nodes{node_};
+    co_await await_in_sync();
+    co_await stop(nodes);
+    cluster_.start(node_);
+    co_await await_ready(nodes);
+  }
+  co_await let_last();
+  cluster_.machine(node_).clock().step_wall(-error);
+}
+
+Task<void> Operator::slow_link() {
+  begin(kHarmless, {node_, other()});
+  const sim::Link link{.latency_min = 1ms * random_.range(10, 100)};
+  cluster_.net.set_link(node_, other(), link);
+  cluster_.net.set_link(other(), node_, link);
+  co_await let_last();
+  cluster_.net.clear_links();
+}
 
 // The store refuses connections, or some of its calls never return.
 Task<void> Operator::break_store() {

@@ -39,6 +39,7 @@ class Operator {
 
  private:
   Task<void> carry_out(const Action& action, const sim::Fault& line);
+  void meet_topics_on(const std::set<int>& nodes);
   void begin(Cause cause, std::set<int> nodes);
   Task<void> let_last();
   Task<void> await_ready(std::vector<int> nodes);
@@ -62,11 +63,15 @@ class Operator {
   Task<void> stall_disk();
   Task<void> fill_disk();
   Task<void> fill_all_disks();
+  Task<void> lose_disk();
+  Task<void> wrong_clock();
+  Task<void> slow_link();
   Task<void> break_store();
 
   Cluster& cluster_;
   Client client_;
   // Of the line that is being carried out:
+  std::string_view action_;
   int node_ = 0;
   sim::Rng random_{0};
   std::function<bool()> is_over_;  // empty unless the fault lasts

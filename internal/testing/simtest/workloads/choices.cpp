@@ -62,4 +62,9 @@ std::span<const FeatureChoice> feature_choices() {
   return kChoices;
 }
 
+bool changes_copies(std::string_view line) {
+  return line == "set:replication_factor" || line == "set:min_in_sync" ||
+         line == "use:replica_child";
+}
+
 }  // namespace narad::simtest::swarm

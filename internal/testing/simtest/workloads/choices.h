@@ -24,4 +24,7 @@ struct FeatureChoice {
 };
 std::span<const FeatureChoice> feature_choices();
 
+// Whether that line lets a topic have fewer copies than the default.
+bool changes_copies(std::string_view line);
+
 }  // namespace narad::simtest::swarm

@@ -35,6 +35,7 @@ std::span<const Family::Operation> Family::operations() {
        &Family::redrive,
        {"POST /redrives", "GET /redrives", "GET /redrives/{id}", "DELETE /redrives/{id}",
         "GET /causes"}},
+      {"salvage", 15, &Family::salvage, {}},
       {"audit", 15, &Family::audit, {"GET /messages"}},
       {"counts", 15, &Family::counts, {"GET ", "GET /consumers"}},
       {"keys", 10, &Family::keys, {"GET /keys"}},
@@ -82,6 +83,27 @@ Request Family::sqs(const Queue& queue, std::string action, Members members) {
   return {"SQS", std::move(action), to_json(members)};
 }
 
+// A message of a topic with one partition meets everything that acts on the topic.
+void Family::record_features(const Queue& queue, const Operation& operation) {
+  if (queue.settings().partitions != 1) return;
+  const auto meet = [&](const std::string& feature) { cluster_.judge.meet(queue.name(), feature); };
+  meet(cat("do:", operation.name));
+  for (const SettingChoice& setting : setting_choices()) {
+    const std::string kind = cat("set:", setting.name),
+                      value = reported_[&queue][setting.name].raw();
+    const bool is_drawn = std::ranges::count(setting.values, value.empty() ? "\"\"" : value) > 0;
+    if (choices_.contains(kind) && is_drawn && value != "false") meet(kind);
+  }
+  if (queue.dead_letters() != nullptr) meet("use:dead_letters");
+  if (&queue == top_ && has("schema")) meet("use:schema");
+  if (child_ == nullptr || (&queue != top_ && &queue != child_)) return;
+  meet("use:child");
+  if (has("late_child")) meet("use:late_child");
+  if (has("from_earliest")) meet("use:from_earliest");
+  if (reported_[child_]["replica"].is_true()) meet("use:replica_child");
+  if (child_->settings().child_delay > 0s) meet("use:delay_child");
+}
+
 Task<void> Family::step(bool only_basic) {
   std::vector<const Operation*> menu;
   for (const Operation& operation : operations()) {
@@ -95,16 +117,7 @@ Task<void> Family::step(bool only_basic) {
   Queue& queue = *one_of(targets);
   current_ = &queue;
   cluster_.judge.reach.hit(cat("operation: ", operation->name));
-  if (queue.settings().partitions == 1) {
-    cluster_.judge.meet(queue.name(), cat("do:", operation->name));
-    for (const SettingChoice& setting : setting_choices()) {
-      const std::string kind = cat("set:", setting.name),
-                        value = reported_[&queue][setting.name].raw();
-      if (choices_.contains(kind) && std::ranges::count(setting.values, value) > 0 &&
-          value != "false")
-        cluster_.judge.meet(queue.name(), kind);
-    }
-  }
+  record_features(queue, *operation);
   co_await (this->*operation->run)(queue);
   co_await client_.wait(1ms * random_.below(chance(80) ? 100 : 600));
 }
@@ -122,8 +135,7 @@ Task<void> Family::run() {
     co_await step(false);
   }
   co_await finish(Phase::traffic);
-  const bool has_default_copies = !choices_.contains("set:replication_factor") &&
-                                  !choices_.contains("set:min_in_sync") && !has("replica_child");
+  const bool has_default_copies = std::ranges::none_of(choices_, changes_copies);
   if (phase_ == Phase::lasting_fault) {
     for (const Time until = now() + 10s; has_default_copies && now() < until;) co_await step(true);
     if (has_default_copies) {

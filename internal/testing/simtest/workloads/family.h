@@ -66,6 +66,7 @@ class Family {
   static std::string path(const Queue& queue) { return "/v1/topics/" + queue.name(); }
   static Request sqs(const Queue& queue, std::string action, Members members = {});
   Queue& top() { return *top_; }
+  void record_features(const Queue& queue, const Operation& operation);
   Task<void> step(bool only_basic);
   Task<void> finish(Phase phase);
   Task<void> drain();
@@ -116,6 +117,9 @@ class Family {
   Task<void> reschedule_job(Queue& queue, Job& job, Time delay);
   Task<void> purge(Queue& queue);
   Task<void> redrive(Queue& queue);
+
+  // restores.cpp
+  Task<void> salvage(Queue& queue);
 
   // readers.cpp
   Task<std::vector<Sighting>> peek(Queue& queue);

@@ -55,7 +55,7 @@ Content Family::draw_content(bool through_sqs) {
   if (!content.tagged)
     content.id = "00000000-0000-4000-8000-" + cat(1'000'000'000'000 + content.number).substr(1);
   if (topic.ordered || chance(85)) {
-    const std::uint64_t keys = uses("one_key", 100) ? 1 : uses("many_keys", 90) ? 3000 : 5;
+    const std::uint64_t keys = uses("one_key", 95) ? 1 : uses("many_keys", 90) ? 3000 : 5;
     content.key = cat('k', random_.below(keys));
   }
   if (!through_sqs && uses("priorities", 50))

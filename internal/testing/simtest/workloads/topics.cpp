@@ -147,13 +147,12 @@ Task<void> Family::recreate(Queue&) {
 
 Task<void> Family::create_child() {
   co_await audit(top());
-  current_ = top_;
   Members link{{"parent", json::quote(name_)}};
-  const bool from_earliest = uses("from_earliest", 100);
+  const bool from_earliest = has("from_earliest");
   if (from_earliest) link["from"] = R"("earliest")";
-  if (uses("delay_child", 100)) {
+  if (has("delay_child")) {
     link["fanout_delay_ms"] = "2000";
-  } else if (cluster_.joined().size() > 1 && uses("replica_child", 100)) {
+  } else if (cluster_.joined().size() > 1 && has("replica_child")) {
     link["replica"] = "true";
   }
   child_ = co_await create(name_ + "-child", std::move(link));

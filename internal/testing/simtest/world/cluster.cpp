@@ -95,7 +95,7 @@ Cluster::Cluster(const sim::Plan& run_plan, bool echo_log) : plan(run_plan) {
     members.push_back({std::make_unique<sim::Machine>(sim, net, i, cat('n', i)),
                        kSupportedFeatureLevel - (is_old ? 1 : 0)});
     sim::SimFs& disk = machine(i).disk();
-    for (const std::string& path : disks()) NARAD_ASSERT(make_directories(disk, path));
+    prepare_disks(i);
     disk.faults.capacity_bytes = kDiskBytes;
     disk.faults.journal_latency = draw_journal_latency(sim);
     machine(i).log().set_echo(echo_log);
@@ -109,6 +109,11 @@ Cluster::~Cluster() = default;
 std::vector<std::string> Cluster::disks() const {
   if (plan.option("disks", 1) == 1) return {"/data"};
   return {"/data", "/second"};
+}
+
+void Cluster::prepare_disks(int node) const {
+  for (const std::string& path : disks())
+    NARAD_ASSERT(make_directories(machine(node).disk(), path));
 }
 
 std::shared_ptr<Cluster::Process> Cluster::make_process(int node, Env& env) {
@@ -204,11 +209,8 @@ void Cluster::observe() {
 void Cluster::note_partitions(Incident& incident) {
   each_log(newest_.get(), [&](const LogName& log, const Topic& topic, const Assignment& row) {
     const std::uint64_t bit = std::uint64_t{1} << log.partition.partition.value();
-    std::size_t running = std::max<std::size_t>(row.replicas.size(), 1);
     for (const int node : incident.nodes) {
       const std::string& host = machine(node).host();
-      if (row.disk_on(host) != nullptr && --running < topic.min_in_sync)
-        incident.halted[topic.name] |= bit;
       const bool owns = row.owner_node == host || row.target_node == host;
       if (owns) incident.owned[topic.name] |= bit;
       if (owns || row.disk_on(host) != nullptr) incident.replicated[topic.name] |= bit;

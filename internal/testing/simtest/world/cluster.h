@@ -31,6 +31,8 @@ class Cluster {
   Cluster(const Cluster&) = delete;
   ~Cluster();
 
+  // Creates the empty directories on which the node's disks are mounted.
+  void prepare_disks(int node) const;
   // Starts the node after `delay`.
   void start(int node, Time delay = Time(0));
   // Begins an orderly stop, after which the process exits.

@@ -136,13 +136,16 @@ sim::Plan swarm_plan_of(std::uint64_t seed) {
   for (int family = 0; family < plan.option("families", 0); ++family)
     swarm::draw_family(plan, family);
   swarm::draw_actions(plan, random);
+  if (std::ranges::count(plan.faults, "lose_disk", &sim::Fault::kind) > 0)
+    std::erase_if(plan.faults,
+                  [](const sim::Fault& line) { return swarm::changes_copies(line.kind); });
   return plan;
 }
 
 std::vector<std::string> swarm_marks() {
   std::vector<std::string> marks{"seen: a dead letter", "seen: a redriven message",
-                                 "seen: a woken poll", "seen: a move",
-                                 "seen: a drain beside a lasting fault"};
+                                 "seen: a woken poll",  "seen: a salvaged message",
+                                 "seen: a move",        "seen: a drain beside a lasting fault"};
   for (const swarm::Family::Operation& operation : swarm::Family::operations())
     marks.push_back(cat("operation: ", operation.name));
   return marks;
