@@ -17,6 +17,8 @@ constexpr Time kAftermath = 3s;
 constexpr std::uint32_t kOfLeases = kLeaseHolds | kNoUnknownLease | kSettlementHolds | kLimitsHold |
                                     kNoFailureAdded | kFailuresKept | kWaitHolds;
 
+constexpr std::uint32_t kOfUnseenLeases = kNoUnknownLease | kNoFailureAdded | kOfferedInOrder;
+
 constexpr BreachRule kExemptions[] = {
     {"the last second of leases and acks", "guarantees.md",
      "its owner crashes, is cut off or is replaced within about a second after the consume",
@@ -30,14 +32,17 @@ constexpr BreachRule kExemptions[] = {
     {"a replaced owner", "guarantees.md", "it can deliver a message that its successor has deleted",
      kRemovalHolds | kWaitHolds, unordered, kSilence, kOwner, sighting, 0s},
     {"a lost response to a consume", "retries.md",
-     "even if the response never reached the consumer", kNoUnknownLease | kNoFailureAdded, all,
-     kNodeFailure, kOwner | kEntrance, consume, 0s},
+     "even if the response never reached the consumer", kOfUnseenLeases, all, kNodeFailure,
+     kOwner | kEntrance, unanswered, 0s},
+    {"a revocation that a crash ends", "retries.md",
+     "even if the response never reached the consumer", kOfUnseenLeases, all, kCrash | kPowerCut,
+     kEntrance, consume, 2s},
+    {"a peek of a replaced owner", "guarantees.md",
+     "keeps leasing until it learns that it was replaced", kPeekIsWhole, all, kSilence, kOwner,
+     sighting, 0s},
     {"a copy from a mirror", "guarantees.md",
      "the node that accepted it fails, and its mirrors dispatch it too", kStoredOnce,
      without_window, kNodeFailure, kEntrance, produce, 6s},
-    {"a mirror's file that returns", "guarantees.md",
-     "a mirror loses power before its removal of the message has reached its disk", kStoredOnce,
-     without_window, kPowerCut, kAnyNode, produce, kLong},
     {"a reroute", "guarantees.md", "it was rerouted while its first commit had an unknown outcome",
      kStoredOnce, without_window, kNodeFailure, kReplicaOnPath, produce, 1s},
     {"a repeated copy", "guarantees.md",
@@ -85,7 +90,9 @@ std::string_view to_string(Promise promise) {
                                          "limit exceeded",
                                          "no progress",
                                          "wrong response",
-                                         "wrong counts"};
+                                         "wrong counts",
+                                         "overtaken",
+                                         "missing from a peek"};
   return kNames[std::countr_zero(static_cast<std::uint32_t>(promise))];
 }
 

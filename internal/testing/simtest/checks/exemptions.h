@@ -30,6 +30,8 @@ enum Promise : std::uint32_t {
   kProgress = 1U << 13U,
   kTrueResponse = 1U << 14U,
   kTrueCounts = 1U << 15U,
+  kOfferedInOrder = 1U << 16U,  // the first deliveries of a key, in any topic
+  kPeekIsWhole = 1U << 17U,
 };
 // Says how the promise was broken.
 std::string_view to_string(Promise promise);

@@ -69,13 +69,14 @@ struct Response {
 // A time at which a fault can excuse a broken promise.
 struct Moment {
   enum class Of : std::uint8_t {
-    change,   // a request, or the end of a lease, has changed the message's state
-    lapse,    // a lease that ran out
-    produce,  // the message was on its way from the producer
-    copy,     // or from a parent, a source or a dead-letter topic
-    carry,    // it could move within its partition
-    consume,  // any consume of its topic
-    sighting  // the response that shows the broken promise
+    change,      // a request, or the end of a lease, has changed the message's state
+    lapse,       // a lease that ran out
+    produce,     // the message was on its way from the producer
+    copy,        // or from a parent, a source or a dead-letter topic
+    carry,       // it could move within its partition
+    consume,     // any consume of its topic
+    unanswered,  // one that got no response
+    sighting     // the response that shows the broken promise
   };
   Of of;
   Span span;
@@ -111,6 +112,11 @@ struct Job {
 
   // Whether its lease certainly lasts beyond that time.
   bool is_held(Time at) const { return lease && lease->ends.from - kRounding > at; }
+  // Whether nothing has happened to it since it was stored, without a delay.
+  bool is_untouched() const {
+    return ending == Ending::none && !lease && !old_lease && due_is_delay &&
+           content.delay == Time(0);
+  }
   void note(Time at, const std::string& event);
 };
 

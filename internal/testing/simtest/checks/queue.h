@@ -71,8 +71,9 @@ class Queue {
   // REQUIRES: is_long_finished(job)
   void salvaged(Job& job, const Response& response);
   void maybe_accepted(const Content& content);
-  // Returns the leases of strays.
-  std::vector<Lease> delivered(const std::vector<Sighting>& batch, const Response& response);
+  // Returns the leases of strays. `is_alone`: no other consume of the topic has overlapped it.
+  std::vector<Lease> delivered(const std::vector<Sighting>& batch, const Response& response,
+                               bool is_alone = true);
   void settled(Job& job, const Settlement& how, const Response& response);
   void settled_with_old_handle(Job& job, const Settlement& how, const Response& response);
   void deleted(Job& job, const Response& response);
@@ -126,6 +127,7 @@ class Queue {
   Job* take_dead_letter(Job& origin, Span span);
   bool check_delivery(Job& job, const Sighting& seen, const Response& response);
   void check_order(const std::vector<Job*>& batch, const Response& response);
+  void check_offers(const std::vector<Job*>& first_times);
   void check_leases(Job& job, const std::vector<Job*>& open, const Response& response);
   void check_rate(Job& job, const Response& response);
   void apply(Job& job, const Settlement& how, const Response& response);

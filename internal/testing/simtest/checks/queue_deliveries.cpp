@@ -1,6 +1,7 @@
 // Queue: what a consume may return.
 #include <algorithm>
 #include <set>
+#include <tuple>
 
 #include "internal/testing/simtest/checks/queue.h"
 #include "pkg/base/text.h"
@@ -100,10 +101,17 @@ bool Queue::check_delivery(Job& job, const Sighting& seen, const Response& respo
   return !promise;
 }
 
-std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Response& response) {
+std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Response& response,
+                                    bool is_alone) {
+  // The last consume may have leased messages on a second node, which it is still giving back.
+  if (settings_.partitions > 1 && !consumes_.empty() &&
+      consumes_.back().span.to + 1s > response.span.from)
+    is_alone = false;
   consumes_.push_back({Moment::Of::consume, response.span, response.via});
+  if (response.status == 0)
+    consumes_.push_back({Moment::Of::unanswered, response.span, response.via});
   std::vector<Lease> strays;
-  std::vector<Job*> leased;
+  std::vector<Job*> leased, first_times;
   std::set<std::string> keys;
   for (const Sighting& seen : batch) {
     Job* job = identify(seen, response.span);
@@ -114,6 +122,7 @@ std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Re
       ++strays_->doubts;
       continue;
     }
+    if (job->is_untouched()) first_times.push_back(job);
     if (seen.count > 0) {  // the count confirms all earlier changes
       job->failures_min = job->failures_max = seen.count - 1;
       std::erase_if(job->moments, [](const Moment& moment) {
@@ -130,6 +139,7 @@ std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Re
   }
   judge_.reach.hit("seen: a delivery", leased.size());
   if (settings_.ordered) check_order(leased, response);
+  if (is_alone && !first_times.empty()) check_offers(first_times);
   const std::vector<Job*> others = leased.empty() ? leased : open();
   for (Job* job : leased) {
     check_leases(*job, others, response);
@@ -155,6 +165,23 @@ void Queue::check_order(const std::vector<Job*>& batch, const Response& response
     const bool is_earlier = other->rank != 0 && other->rank < later->second->rank;
     if (other->is_held(response.span.to) || (is_earlier && !may_die(*other)))
       broken(kOrderHolds, *other, cat("message ", later->second->content.number, " was leased"));
+  }
+}
+
+// A partition offers the new messages of a key and a priority in the order in which it has them.
+void Queue::check_offers(const std::vector<Job*>& first_times) {
+  const auto line_of = [](const Job& job) {
+    return std::tuple(job.place->partition, job.content.key, job.content.priority);
+  };
+  std::map<std::tuple<std::int64_t, std::string, int>, const Job*> last;
+  for (const Job* job : first_times) last[line_of(*job)] = job;
+  for (Job* other : open()) {
+    if (!other->place || !other->is_untouched() || other->may_vanish || other->content.key.empty())
+      continue;
+    const auto later = last.find(line_of(*other));
+    if (later != last.end() && later->second->place->offset > other->place->offset)
+      broken(kOfferedInOrder, *other,
+             cat("message ", later->second->content.number, " was leased"));
   }
 }
 

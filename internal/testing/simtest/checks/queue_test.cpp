@@ -105,6 +105,23 @@ TEST_F(QueueModel, MessageIsInNoPeek_NoCrashExcusesIt) {
   EXPECT_THAT(judge.violation(), HasSubstr("lost: message 1"));
 }
 
+TEST_F(QueueModel, CommittedMessageIsMissingFromOnePeek_ThatIsFinal) {
+  queue.accepted(content(1), response(202));
+  std::vector<Queue::Difference> differences;
+  (void)queue.compare({sighting(1, 0)}, {now, now}, differences);
+  EXPECT_EQ(judge.violation(), "");
+  (void)queue.compare({}, {now, now}, differences);
+  EXPECT_THAT(judge.violation(), HasSubstr("missing from a peek"));
+}
+
+TEST_F(QueueModel, LaterMessageOfAKeyComesFirst_ItHasOvertaken) {
+  for (const std::size_t number : {1, 2}) queue.accepted(content(number), response(202));
+  std::vector<Queue::Difference> differences;
+  (void)queue.compare({sighting(1, 0), sighting(2, 0)}, {now, now}, differences);
+  deliver(sighting(2));
+  EXPECT_THAT(judge.violation(), HasSubstr("overtaken: message 1"));
+}
+
 TEST_F(QueueModel, AckedMessageReturns_OnlyACrashOfItsOwnerSoonAfterTheAckExcusesIt) {
   struct Case {
     std::uint64_t partitions;

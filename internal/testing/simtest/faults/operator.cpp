@@ -31,7 +31,7 @@ std::span<const Operator::Action> Operator::actions() {
       {"reset_connections", false, true, false, &Operator::reset_connections},
       {"stall_disk", false, false, true, &Operator::stall_disk},
       {"fill_disk", false, false, true, &Operator::fill_disk},
-      {"fill_all_disks", false, true, false, &Operator::fill_all_disks},
+      {"fill_all_disks", false, true, true, &Operator::fill_all_disks},
       {"lose_disk", false, true, false, &Operator::lose_disk},
       {"wrong_clock", false, true, true, &Operator::wrong_clock},
       {"slow_link", false, true, true, &Operator::slow_link},
@@ -279,24 +279,37 @@ Task<void> Operator::stall_disk() {
   cluster_.end_incident(reset);
 }
 
-// Another program takes all the space. The disk stays full through a restart or a crash.
+// Another program takes all the space, or leaves 3 %. The disks stay full through a restart or a
+// crash.
 Task<void> Operator::fill(std::vector<int> nodes) {
   begin(kFullDisk, {nodes.begin(), nodes.end()});
-
+  const std::uint64_t percent_left = random_.below(3) == 0 ? 3 : 0;
   for (const int node : nodes) {
     sim::SimFs& disk = cluster_.machine(node).disk();
     const auto ballast = disk.open(kBallastPath, OpenMode::create);
-    NARAD_ASSERT(ballast.value()->allocate(disk.space("/").value().available));
+    const std::uint64_t available = disk.space("/").value().available;
+    const std::uint64_t left = std::min(available, disk.faults.capacity_bytes / 100 * percent_left);
+    NARAD_ASSERT(ballast.value()->allocate(available - left));
+  }
+  if (is_over_ && nodes.size() > 1) cluster_.all_disks_stay_full = true;
+  if (is_over_) (void)is_over_();  // the clients go on
+  if (random_.below(2) == 0) {
+    co_await client_.wait(1ms * random_.below(6'000));
+    const std::vector<int> restarted = random_.below(2) == 0 ? nodes : std::vector{node_};
+    const bool crashes = restarted.size() == 1 && random_.below(2) == 0;
+    if (!crashes) co_await stop(restarted);
+    const std::size_t down = cluster_.begin_incident(crashes ? kCrash : kOrderlyStop,
+                                                     {restarted.begin(), restarted.end()});
+    if (crashes) cluster_.machine(node_).kill_soon(Kill::process_exit);
+    for (const int node : restarted) cluster_.start(node, 1s);
+    co_await client_.wait(2s);
+    cluster_.end_incident(down);
+    if (cluster_.all_disks_stay_full) {
+      for (const int node : restarted) cluster_.member(node).in_rotation = true;
+    }
   }
   co_await let_last();
-  if (!is_over_ && random_.below(2) == 0) {
-    const std::vector<int> one{node_};
-    if (random_.below(2) == 0) co_await stop(one);
-    cluster_.machine(node_).kill_soon(Kill::process_exit);
-    cluster_.start(node_, 1s);
-    co_await client_.wait(1s);
-    co_await let_last();
-  }
+  cluster_.all_disks_stay_full = false;
   for (const int node : nodes) {
     NARAD_ASSERT(cluster_.machine(node).disk().remove(kBallastPath));
     NARAD_ASSERT(cluster_.machine(node).disk().sync_dir("/"));

@@ -134,9 +134,13 @@ Task<void> Family::run() {
     if (has("child") && child_ == nullptr && now() >= child_due_) co_await create_child();
     co_await step(false);
   }
+  for (Queue& queue : queues_) co_await audit(queue);
   co_await finish(Phase::traffic);
   const bool has_default_copies = std::ranges::none_of(choices_, changes_copies);
-  if (phase_ == Phase::lasting_fault) {
+  if (phase_ == Phase::lasting_fault && cluster_.all_disks_stay_full) {
+    if (has_default_copies) co_await work_on_full_disks();
+    co_await finish(Phase::lasting_fault);
+  } else if (phase_ == Phase::lasting_fault) {
     for (const Time until = now() + 10s; has_default_copies && now() < until;) co_await step(true);
     if (has_default_copies) {
       co_await drain();
@@ -149,6 +153,37 @@ Task<void> Family::run() {
   for (Queue& queue : queues_) co_await counts(queue);
   for (Queue& queue : queues_) co_await audit(queue);
   finished_ = Phase::restarted;
+}
+
+// Producers keep trying, and consumers must still finish what has been committed.
+Task<void> Family::work_on_full_disks() {
+  drains_ = true;
+  for (const Time until = now() + 8s; now() < until;) {
+    (void)co_await send();
+    co_await client_.wait(1ms * random_.below(1'000));
+  }
+  for (Queue& queue : queues_) {
+    current_ = &queue;
+    for (std::optional<Patience> patience;;) {
+      std::vector<Job*> jobs = queue.open();
+      std::erase_if(jobs, [](const Job* job) { return !job->lease; });
+      co_await settle_many(queue, std::move(jobs), {"ack"});
+      jobs = queue.deliverable();
+      std::erase_if(jobs, [](const Job* job) { return !job->place; });
+      if (jobs.empty() || queue.settings().key_rate_max > 0) break;
+      if (!patience) patience.emplace(cluster_, kSettlingTime);
+      if (co_await receive(queue, {1s, kLong, 200})) {
+        patience.reset();
+      } else if (!co_await patience->again()) {
+        const std::vector<Sighting> listed = co_await peek(queue);
+        const bool has_unseen_lease = std::ranges::count(listed, "leased", &Sighting::state) > 0;
+        queue.broken(has_unseen_lease ? kNoUnknownLease : kProgress, *jobs.front(),
+                     "no consume gets it while the disks are full");
+        break;
+      }
+    }
+  }
+  cluster_.judge.reach.hit("seen: work on full disks");
 }
 
 // A topic comes before its dead-letter topic.

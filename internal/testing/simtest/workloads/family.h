@@ -69,6 +69,7 @@ class Family {
   void record_features(const Queue& queue, const Operation& operation);
   Task<void> step(bool only_basic);
   Task<void> finish(Phase phase);
+  Task<void> work_on_full_disks();
   Task<void> drain();
   Task<void> drain(Queue& queue);
 
@@ -88,6 +89,7 @@ class Family {
   // producers.cpp
   Content draw_content(bool through_sqs);
   Request produce_request(const std::vector<Content>& contents, bool through_sqs);
+  void check_space(const Reply& accepted, std::size_t bytes);
   Task<bool> send();
   Task<void> produce(Queue&);
   Task<void> repeat(Queue&);
@@ -96,7 +98,7 @@ class Family {
   // workers.cpp
   static Sighting sighting_of(const Json& message);
   Task<Received> request_messages(Queue& queue, Poll poll);
-  Task<void> take(Queue& queue, const Received& received);
+  Task<void> take(Queue& queue, const Received& received, bool is_alone = true);
   Task<bool> receive(Queue& queue, Poll poll);
   Task<Reply> send_settlement(Queue& queue, Lease lease, Settlement how);
   Settlement draw_settlement(const Queue& queue, const Lease& lease);

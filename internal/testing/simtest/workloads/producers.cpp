@@ -11,6 +11,7 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr std::size_t kPayloadBytesMax = 1U << 20U;
+constexpr Time kSpaceCheckTime = 3s;  // that a node may take to notice a full disk
 constexpr std::size_t kShallowBacklog = 25, kDeepBacklog = 1500;
 
 // Returns a message of a batch, without its payload.
@@ -109,6 +110,15 @@ Request Family::produce_request(const std::vector<Content>& contents, bool throu
   return {"POST", path(top()) + "/produce/batch", cat(R"({"messages":)", to_json(entries), '}')};
 }
 
+// A node with less than 5 % free may only use up what its WAL has allocated in advance.
+void Family::check_space(const Reply& accepted, std::size_t bytes) {
+  Cluster::Member& node = cluster_.member(accepted.via);
+  if (node.short_since >= accepted.span.from - kSpaceCheckTime) return;
+  node.accepted_while_short += bytes;
+  if (top().settings().window > 0s || node.accepted_while_short > kPayloadBytesMax)
+    top().fail(kLimitsHold, cat('n', accepted.via, " accepts messages although its disk is full"));
+}
+
 // Returns whether the topic has accepted the messages.
 Task<bool> Family::send() {
   current_ = top_;
@@ -118,13 +128,16 @@ Task<bool> Family::send() {
                                                            : one_of<std::size_t>({1, 1, 2, 5}));
   for (Content& content : contents) content = draw_content(through_sqs);
   const Request request = produce_request(contents, through_sqs);
-  const Reply reply = co_await (has_window ? client_.insist(request) : client_.once(request));
+  const Reply reply =
+      co_await (has_window && !cluster_.all_disks_stay_full ? client_.insist(request)
+                                                            : client_.once(request));
   const std::vector<std::string> ids = ids_in(reply);
   if ((reply.status == 200 || reply.status == 202) && ids.size() == contents.size()) {
     for (std::size_t i = 0; i < contents.size(); ++i) {
       if (contents[i].tagged) contents[i].id = ids[i];
       top().accepted(contents[i], reply);
     }
+    if (!reply.unsure) check_space(reply, request.body.size());
     if (has_window) recent_.emplace_back(reply.span.from, contents.front());
     co_return true;
   }
@@ -134,7 +147,7 @@ Task<bool> Family::send() {
   const bool is_full = reply.status == 429 || reply.text.find("Throttled") != std::string::npos;
   const bool is_healthy = reply.span.from - kDeliveryTime > cluster_.healthy_since() &&
                           cluster_.member(reply.via).in_rotation &&
-                          !cluster_.member(reply.via).leaves;
+                          !cluster_.member(reply.via).leaves && !cluster_.all_disks_stay_full;
   if (!is_full && (is_healthy || !reply.asks_for_repeat()))
     top().fail(kTrueResponse, cat("a produce through n", reply.via, " gets ", reply.text));
   co_return false;

@@ -83,8 +83,8 @@ Task<Family::Received> Family::request_messages(Queue& queue, Poll poll) {
   co_return got;
 }
 
-Task<void> Family::take(Queue& queue, const Received& received) {
-  for (const Lease& stray : queue.delivered(received.messages, received.reply))
+Task<void> Family::take(Queue& queue, const Received& received, bool is_alone) {
+  for (const Lease& stray : queue.delivered(received.messages, received.reply, is_alone))
     (void)co_await send_settlement(queue, stray, {"ack"});
 }
 
@@ -127,7 +127,7 @@ Task<void> Family::crowd(Queue& queue) {
   for (auto& result : results)
     result = all.add(request_messages(queue, {0s, kLong, one_of<std::int64_t>({1, 3})}));
   co_await all.run();
-  for (const auto& result : results) co_await take(queue, **result);
+  for (const auto& result : results) co_await take(queue, **result, false);
 }
 
 Task<void> Family::make_deliverable(Queue& queue) {

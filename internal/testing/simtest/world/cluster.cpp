@@ -196,6 +196,10 @@ bool Cluster::is_in_sync() const {
 
 void Cluster::observe() {
   for (const int node : joined()) {
+    const bool is_short = machine(node).disk().used_bytes() > kDiskBytes / 100 * 96;
+    member(node).short_since =
+        is_short ? std::min(member(node).short_since, sim.now()) : Time::max();
+    if (!is_short) member(node).accepted_while_short = 0;
     if (!machine(node).up() || !machine(node).component<Process>().runs) continue;
     metastore::ViewPtr view = machine(node).component<Process>().node.broker().view();
     if (!newest_ || view->applied > newest_->applied) newest_ = std::move(view);

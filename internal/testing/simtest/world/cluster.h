@@ -25,6 +25,8 @@ class Cluster {
     bool joined = false;              // it has been started, and has not been removed
     bool in_rotation = false;         // a load balancer would send requests to it
     bool leaves = false;
+    Time short_since = Time::max();        // its disk has had less than 4 % free
+    std::size_t accepted_while_short = 0;  // bytes
   };
 
   Cluster(const sim::Plan& plan, bool echo_log);
@@ -71,8 +73,9 @@ class Cluster {
   sim::SimNet net{sim};
   Judge judge{[this] { return sim.now(); }};
   objstore::sim::Bucket bucket;
-  std::vector<Member> members;  // the founders, and one more that may join
-  Time awaited_until{0};        // a client waits for progress, so no fault may begin
+  std::vector<Member> members;       // the founders, and one more that may join
+  bool all_disks_stay_full = false;  // so no record can be stored
+  Time awaited_until{0};             // a client waits for progress, so no fault may begin
 
  private:
   struct Process;

@@ -86,10 +86,14 @@ void draw_family(sim::Plan& plan, int family) {
   const auto choose = [&](std::string_view prefix, std::string_view name, sim::Ppm odds) {
     if (random.chance(odds)) plan.faults.push_back({0, cat(prefix, name), family});
   };
+  // Most families are plain, and some combine many settings and features.
+  const bool is_rich = random.below(3) == 0;
   for (const SettingChoice& setting : setting_choices()) {
-    if (!setting.values.empty()) choose("set:", setting.name, 280'000);
+    if (!setting.values.empty()) choose("set:", setting.name, is_rich ? 550'000 : 220'000);
   }
-  for (const FeatureChoice& feature : feature_choices()) choose("use:", feature.name, feature.odds);
+  for (const FeatureChoice& feature : feature_choices())
+    choose("use:", feature.name,
+           is_rich ? std::max<sim::Ppm>(feature.odds, 450'000) : feature.odds);
   for (const Family::Operation& operation : Family::operations()) {
     if (!operation.is_basic) choose("do:", operation.name, 600'000);
   }
