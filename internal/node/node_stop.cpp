@@ -1,4 +1,5 @@
 // The part of Node that stops it.
+#include "internal/core/model/feature_level.h"
 #include "internal/node/node_impl.h"
 
 namespace narad::node {
@@ -69,7 +70,10 @@ Task<void> Node::Impl::close_parts() {
   if (disks) co_await disks->stop();
   if (moves) co_await moves->stop();
   if (ingress) {
-    if (auto closed = co_await ingress->close(); !closed) {
+    using Knowledge = ingress::Ingress::Knowledge;
+    const bool has_level = metastore && metastore->view()->feature_level >= kTrueCountsFeatureLevel;
+    if (auto closed = co_await ingress->close(has_level ? Knowledge::keep : Knowledge::drop);
+        !closed) {
       // Operator: Nothing is lost. Check the disk.
       NARAD_LOG_WARN(env.log, "ingress WAL not closed cleanly; the next start checks it",
                      {"error", closed.error()});

@@ -75,7 +75,9 @@ Task<void> Dispatcher::stop() {
   const Deadline deadline = Deadline::after(self.env, self.o.stop_grace);
   (void)co_await self.idle.wait_until(deadline, [&] { return self.sending == 0; });
   co_await self.tasks.stop();
-  if (self.plan) self.source.advance_checkpoint(self.plan->checkpoint());
+  if (!self.plan) co_return;
+  self.source.advance_checkpoint(self.plan->checkpoint());
+  self.source.set_backlog(self.plan->backlog(self.env.clock.mono()));
 }
 
 PlanStats Dispatcher::stats() const {

@@ -1,6 +1,7 @@
 #pragma once
 // What the ingress WAL reports to its mirrors. A plain value.
 #include "internal/core/model/messages/backlog.h"
+#include "pkg/base/bytes.h"
 
 namespace narad::ingress {
 
@@ -13,5 +14,9 @@ struct Claim {
   Sequence checkpoint{0};
   Backlog backlog;
 };
+
+// The encoding of a backlog, without its counts of records and bytes.
+void write_backlog(ByteWriter& out, const Backlog& backlog);
+Backlog read_backlog(ByteReader& in);
 
 }  // namespace narad::ingress

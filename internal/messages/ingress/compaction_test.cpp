@@ -131,15 +131,6 @@ TEST_F(WalCompaction, LastSegmentWithoutAnyRecord_StillSaysWhereSequencesGoOn) {
   EXPECT_THAT(kept(fs), IsEmpty());
 }
 
-// A repair leaves such a segment too.
-TEST_F(WalCompaction, CompactedSegment_LeavesNoWholeOrigin) {
-  ASSERT_TRUE(CheckpointFile(fs, kCompactedDir, 1).store({Sequence(10), Sequence(25)}));
-  EXPECT_TRUE(inspect_wal(fs, kCompactedDir).value().whole_origin);
-  ASSERT_TRUE(compact(fs));
-  EXPECT_TRUE(inspect_wal(fs, kCompactedDir).value().clean);
-  EXPECT_FALSE(inspect_wal(fs, kCompactedDir).value().whole_origin);
-}
-
 TEST_F(WalCompaction, SupersededSegmentBelowTheCheckpoint_DoesNotEndTheCompactedOne) {
   ASSERT_TRUE(compact_segments(fs, kOptions, run, backlog));
   ASSERT_TRUE(remove_segments(fs, kCompactedDir, {Sequence(13), Sequence(19)}));

@@ -10,6 +10,7 @@
 #include "internal/messages/ingress/compaction.h"
 #include "internal/messages/ingress/frame_buffer.h"
 #include "internal/messages/ingress/mirror_gate.h"
+#include "internal/messages/ingress/stop_record.h"
 #include "internal/messages/ingress/wal.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
@@ -57,15 +58,19 @@ struct Opened {
   Inspection inspection;
   std::shared_ptr<WalWriter> writer;
   std::shared_ptr<CheckpointFile> checkpoint_file;
+  StopRecord inherited;  // empty unless it is valid
 };
 Result<Opened> open_files(FileSystem& fs, const WalOptions& options, OriginId origin) {
   NARAD_TRY(Inspection inspection, inspect_wal(fs, options.directory));
+  std::optional<StopRecord> inherited;
+  if (inspection.clean) inherited = load_stop_record(fs, options.directory, inspection.next);
   NARAD_TRY(recover_wal(fs, options, inspection));
   NARAD_TRY(auto writer, WalWriter::create(fs, options, origin, inspection.next));
   auto file =
       std::make_shared<CheckpointFile>(fs, options.directory, inspection.checkpoint_slot + 1);
   Bytes().swap(inspection.last);
-  return Opened{std::move(inspection), std::move(writer), std::move(file)};
+  return Opened{std::move(inspection), std::move(writer), std::move(file),
+                std::move(inherited).value_or(StopRecord())};
 }
 
 OriginId random_origin(Env& env) {
@@ -148,6 +153,7 @@ struct Ingress::Impl {
   void end_after_failed_sync();
   void group_durable(Group& group, Sequence first);
   void group_failed(Group& group, const Error& error);
+  StopRecord stop_record() const;
   void remember(OriginId origin, Sequence sequence, MessagePtr message);
   void forget_front();
 
@@ -197,9 +203,9 @@ struct Ingress::Impl {
   std::shared_ptr<WalWriter> writer;
   std::shared_ptr<CheckpointFile> checkpoint_file;
 
-  OriginId writing_origin{0};                // of the next group
-  std::optional<OriginId> inherited_origin;  // see Inspection::whole_origin
-  // That origin, and the earlier ones of this process, each with the sequence at which it ends.
+  OriginId writing_origin{0};  // of the next group
+  StopRecord inherited;        // from the last process
+  // Its origins, and the earlier ones of this process, each with the sequence at which it ends.
   std::map<OriginId, Sequence> ended_origins;
   std::optional<Sequence> unreadable;  // a read from here has failed
 
@@ -618,8 +624,8 @@ void Ingress::Impl::opened(Opened files) {
                    {"bytes", found.cut->bytes}, {"first_sequence", found.cut->first_lost});
   }
   origins = found.origins;
-  inherited_origin = found.whole_origin;
-  if (inherited_origin) ended_origins.emplace(*inherited_origin, found.next);
+  inherited = std::move(files.inherited);
+  ended_origins = inherited.origins;
   sealed.assign(found.segments.begin(), found.segments.end());
   sealed_bytes = 0;
   for (const SegmentInfo& segment : sealed) sealed_bytes += segment.bytes;
@@ -814,7 +820,18 @@ Task<Result<WalRange>> Ingress::Impl::read_from_disk(Sequence from, std::size_t 
   ReadResult& result = read.value();
   if (unreadable && from <= *unreadable && *unreadable < result.next.sequence) unreadable.reset();
   read_position = result.next;
+  std::erase_if(result.records, [this](const DurableRecord& record) {
+    return inherited.backlog.dispatched(record.sequence, *record.message);
+  });
   co_return WalRange{from, result.next.sequence, std::move(result.records)};
+}
+
+StopRecord Ingress::Impl::stop_record() const {
+  // A dispatcher that has not read the whole WAL yet knows less than the last process did.
+  StopRecord record{0, durable_end, ended_origins,
+                    backlog->end >= inherited.backlog.end ? *backlog : inherited.backlog};
+  record.origins.emplace(writing_origin, durable_end);
+  return record;
 }
 
 // ---- the object -----------------------------------------------------------------------------
@@ -840,7 +857,7 @@ Task<Result<void>> Ingress::start() {
   co_return ok();
 }
 
-Task<Result<void>> Ingress::close() {
+Task<Result<void>> Ingress::close(Knowledge knowledge) {
   auto self = impl_;
   if (!self->closing) {
     self->closing = true;
@@ -859,9 +876,13 @@ Task<Result<void>> Ingress::close() {
   if (self->ended) co_return Error(Errc::internal, self->stats.reason);
   auto writer = std::exchange(self->writer, nullptr);
   if (!writer) co_return ok();  // never opened, or closed by another call
-  auto job = [writer, file = self->checkpoint_file,
+  std::optional<StopRecord> record;
+  if (knowledge == Knowledge::keep) record = self->stop_record();
+  auto job = [writer, file = self->checkpoint_file, &fs = self->env.fs,
+              directory = self->o.directory, record = std::move(record),
               last = Checkpoint{self->checkpoint, self->durable_end}]() -> Result<void> {
     NARAD_TRY(writer->close());
+    if (record) (void)store_stop_record(fs, directory, *record);  // it only prevents duplicates
     return file->store(last);
   };
   Result<void> result = co_await blocking(self->env, "wal close", std::move(job));
@@ -895,7 +916,7 @@ bool Ingress::vouches_for(OriginId origin) const {
 }
 
 bool Ingress::has_begun(OriginId origin) const {
-  return vouches_for(origin) && origin != impl_->inherited_origin;
+  return vouches_for(origin) && !impl_->inherited.origins.contains(origin);
 }
 
 Claim Ingress::claim(OriginId origin) const {

@@ -123,7 +123,9 @@ class Ingress {
 
   // Stops accepting, finishes the staged records, stores the checkpoint and marks the WAL clean.
   // Stop the dispatcher first. Idempotent.
-  Task<Result<void>> close();
+  // With `keep`, it also writes the stop record (stop_record.h), which needs feature level 14.
+  enum class Knowledge : std::uint8_t { drop, keep };
+  Task<Result<void>> close(Knowledge knowledge = Knowledge::drop);
 
   Stats stats() const;
   bool is_open() const;  // the WAL was opened (it may be refusing right now)
@@ -135,7 +137,7 @@ class Ingress {
 
   // Returns whether it is certain that no record of the origin is missing. A WAL that was repaired
   // looks like one that was compacted, so that holds only for the origins of this process, and for
-  // Inspection::whole_origin.
+  // those of a valid stop record.
   bool vouches_for(OriginId origin) const;
   // Returns whether this process began the origin. Otherwise a mirror may have dispatched it too.
   bool has_begun(OriginId origin) const;

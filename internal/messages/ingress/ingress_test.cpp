@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "internal/messages/ingress/ingress_for_test.h"
+#include "internal/messages/ingress/stop_record.h"
 #include "internal/messages/ingress/wal.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
@@ -603,6 +604,72 @@ TEST_F(IngressTest, Close_FinishesWhatIsStagedAndMarksItClean) {
   ASSERT_TRUE(found);
   EXPECT_TRUE(found.value().clean);
   EXPECT_EQ(found.value().next, Sequence(11));
+}
+
+// ---- the stop record ------------------------------------------------------------------------
+
+// Of three records, the first is dispatched, but the checkpoint has not passed it.
+class StopRecordTest : public IngressTest {
+ protected:
+  void SetUp() override {
+    with_ingress([this](Env&, Ingress& wal) { return accept_and_stop(wal); });
+    ingress.reset();
+  }
+  Task<void> accept_and_stop(Ingress& wal) {
+    EXPECT_TRUE(co_await wal.accept_batch(messages(3, 10)));
+    const DurableRecord first = (co_await wal.read(Sequence(1), 1, 1000)).value().records.at(0);
+    origin = first.origin;
+    Backlog backlog{Sequence(4), {}};
+    backlog.homes[{first.message->incarnation, first.message->partition, first.message->topic}]
+        .from = Sequence(2);
+    wal.set_backlog(std::move(backlog));
+    EXPECT_TRUE(co_await wal.close(Ingress::Knowledge::keep));
+  }
+  Task<void> look_and_stop(Ingress& wal) {
+    pending = (co_await wal.read(Sequence(1), 10, 1000)).value().records.size();
+    claimed = wal.claim(origin).end;
+    EXPECT_FALSE(wal.has_begun(origin));
+    EXPECT_TRUE(co_await wal.close(Ingress::Knowledge::keep));
+  }
+  void restart() {
+    with_ingress([this](Env&, Ingress& wal) { return look_and_stop(wal); });
+    ingress.reset();
+  }
+  void expect_that_it_is_ignored() {
+    restart();
+    EXPECT_EQ(pending, 3U);
+    EXPECT_EQ(claimed, Sequence(0));
+  }
+
+  OriginId origin{0};
+  std::size_t pending = 0;
+  Sequence claimed{0};
+};
+
+TEST_F(StopRecordTest, OrderlyStops_KeepTheClaimAndWhatIsDispatched) {
+  for (int i = 0; i < 2; ++i) {
+    restart();
+    EXPECT_EQ(pending, 2U);
+    EXPECT_EQ(claimed, Sequence(4));
+  }
+}
+
+TEST_F(StopRecordTest, FileIsDamaged_ItIsIgnored) {
+  ASSERT_TRUE(disk().corrupt(join_path(kDir, kStopRecordName), 20, std::byte{1}));
+  expect_that_it_is_ignored();
+}
+
+TEST_F(StopRecordTest, SegmentHasAnotherSize_ItIsIgnored) {
+  const std::string path = segment_path(kDir, Sequence(1));
+  ASSERT_TRUE(
+      disk().open(path, OpenMode::read_write).value()->truncate(disk().seen_size(path) + 8));
+  expect_that_it_is_ignored();
+}
+
+TEST_F(StopRecordTest, NextProcessCrashes_ItIsIgnored) {
+  solo.run([this](Env& env) { return start(env); });
+  kill(sim::Machine::Kill::process_exit);
+  expect_that_it_is_ignored();
 }
 
 // ---- crashes --------------------------------------------------------------------------------

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "internal/messages/ingress/ingress.h"
+#include "internal/messages/ingress/stop_record.h"
 #include "internal/messages/ingress/wal.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -67,9 +68,10 @@ class Inspector {
       } else if (name.ends_with(kTemporaryEnd)) {
         const std::string_view whole =
             std::string_view(name).substr(0, name.size() - kTemporaryEnd.size());
-        const bool ours = whole == kCheckpointName || parse_segment_name(whole).has_value();
+        const bool ours = whole == kCheckpointName || whole == kStopRecordName ||
+                          parse_segment_name(whole).has_value();
         if (ours) out_.leftovers.push_back(std::move(name));
-      } else if (name != kCheckpointName) {
+      } else if (name != kCheckpointName && name != kStopRecordName) {
         out_.remarks.push_back(cat(path_of(name), " is not part of the WAL; it is left alone"));
       }
     }
@@ -152,8 +154,6 @@ class Inspector {
     }
     const SegmentHeader& header = scan.header.header;
     out_.origins.push_back(header.origin);
-    any_compacted_ = any_compacted_ || header.compacted.has_value();
-    if (last) out_.whole_origin = header.origin;
     if (header.first != named.first) {
       return damaged(directory_, cat(named.name, " says in its header that it begins with record ",
                                      header.first));
@@ -245,7 +245,6 @@ class Inspector {
     const bool unread = named_.empty();
     out_.clean =
         checkpoint.clean_end.value() != 0 && !out_.cut && (unread || next_ == checkpoint.clean_end);
-    if (!out_.clean || any_compacted_) out_.whole_origin.reset();
     if (!unread && next_ < checkpoint.lowest) {
       out_.remarks.push_back(
           cat("the records end before ", next_, ", but all below ", checkpoint.lowest,
@@ -259,7 +258,6 @@ class Inspector {
   const std::string directory_;
   std::vector<Named> named_;
   bool have_checkpoint_ = false;
-  bool any_compacted_ = false;
   Sequence next_{1};
   Inspection out_;
 };

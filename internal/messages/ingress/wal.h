@@ -64,9 +64,6 @@ struct Inspection {
   std::uint64_t checkpoint_slot = 0;  // sequence of the slot it was read from
   bool clean = false;                 // the last stop was clean
   Sequence next{1};                   // the sequence that the next record gets
-  // The origin of the last process, if it stopped cleanly and no repair can have removed a record
-  // since. A repair leaves a compacted segment, or a checkpoint without the clean mark.
-  std::optional<OriginId> whole_origin;
 };
 // Inspects `directory`; an absent one is an empty WAL. Fails with data_loss if acknowledged records
 // are damaged or missing, and with invalid_argument for the format of a later release. Both

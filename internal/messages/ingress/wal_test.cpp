@@ -142,21 +142,6 @@ TEST_F(WalTest, CleanStop_CopiesNothing) {
   EXPECT_FALSE(inspect_wal(fs, kDir).value().clean);  // the mark holds for one start
 }
 
-TEST_F(WalTest, WholeOrigin_IsOnlyThatOfTheLastProcessAfterACleanStop) {
-  const auto stop_cleanly = [&](std::uint64_t end) {
-    ASSERT_TRUE(writer->close());
-    ASSERT_TRUE(checkpoint->store({Sequence(1), Sequence(end)}));
-  };
-  must_open(11);
-  must_append({"a"});
-  EXPECT_EQ(open(12).value().whole_origin, std::nullopt);
-  must_append({"b"});
-  stop_cleanly(3);
-  EXPECT_EQ(open(13).value().whole_origin, OriginId(12));
-  stop_cleanly(3);
-  EXPECT_EQ(open(14).value().whole_origin, OriginId(13));
-}
-
 TEST_F(WalTest, SeveralOrigins_LieSideBySide) {
   for (std::uint64_t origin = 1; origin <= 4; ++origin) {
     must_open(origin);

@@ -145,7 +145,10 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     skipped.to = std::max(skipped.to, step.report.next);
     const std::uint64_t moved = step.report.tally.moved;
     if (!taken) step.report.problem = stored_text(taken.error().text());
-    if (taken || moved > 0 || step.report.failed || step.report.problem != redrive->problem) {
+    // The report of a departing owner would take the step number from that of its successor.
+    const bool has_new_problem = !taken && taken.error().code() != Errc::not_owner &&
+                                 step.report.problem != redrive->problem;
+    if (taken || moved > 0 || step.report.failed || has_new_problem) {
       co_await report(std::move(step.report));
     }
     step.guard.reset();

@@ -2,6 +2,7 @@
 // locates every corrupt byte range.
 #include <algorithm>
 
+#include "internal/messages/ingress/stop_record.h"
 #include "internal/messages/ingress/wal.h"
 #include "internal/offline/fsck/parts.h"
 #include "internal/offline/salvage/wal_reader.h"
@@ -26,7 +27,7 @@ class WalCheck {
     for (const std::string& name : *names) {
       if (const auto first = ingress::parse_segment_name(name)) {
         segments_.push_back({*first, join_path(directory_, name)});
-      } else if (name != "checkpoint") {
+      } else if (name != "checkpoint" && name != ingress::kStopRecordName) {
         report_stray_name(in_, directory_, name);
       }
     }

@@ -125,16 +125,7 @@ std::string encode_claim(const ingress::Claim& claim) {
   out.u8(kCallVersion);
   out.varint(claim.end.value());
   out.varint(claim.checkpoint.value());
-  out.varint(claim.backlog.end.value());
-  out.varint(claim.backlog.homes.size());
-  for (const auto& [home, waiting] : claim.backlog.homes) {
-    const auto& [incarnation, partition, topic] = home;
-    out.u64(incarnation.value());
-    out.varint(partition.value());
-    write_text(out, topic);
-    out.varint(waiting.from.value());
-    out.u8(waiting.stalled ? 1 : 0);
-  }
+  ingress::write_backlog(out, claim.backlog);
   return to_text(bytes);
 }
 
@@ -144,17 +135,7 @@ Result<ingress::Claim> decode_claim(std::string_view body) {
   ingress::Claim claim;
   claim.end = Sequence(in.varint());
   claim.checkpoint = Sequence(in.varint());
-  claim.backlog.end = Sequence(in.varint());
-  for (std::uint64_t left = in.varint(); left > 0 && in.ok(); --left) {
-    const Incarnation incarnation(in.u64());
-    const std::uint64_t partition = in.varint();
-    if (partition > UINT32_MAX) in.fail();
-    Backlog::Home home{incarnation, PartitionId(static_cast<std::uint32_t>(partition)),
-                       read_text(in)};
-    Backlog::Waiting& waiting = claim.backlog.homes[std::move(home)];
-    waiting.from = Sequence(in.varint());
-    waiting.stalled = in.u8() != 0;
-  }
+  claim.backlog = ingress::read_backlog(in);
   if (!in.ok()) return bad_input("malformed claim");
   return claim;
 }

@@ -52,7 +52,7 @@ std::vector<PartitionReplica> InSync::wanted(const Assignment& row, Offset commi
   for (const FollowerProgress& follower : followers_) {
     const bool level = follower.has_marker && follower.confirmed >= committed &&
                        follower.leases >= leases_required_;
-    if (level && !follower.failing && !row.is_in_sync(follower.replica)) {
+    if (level && !follower.failing && !follower.lacks_acks && !row.is_in_sync(follower.replica)) {
       members.push_back(follower.replica);
     }
   }

@@ -28,6 +28,9 @@ struct FollowerProgress {
   // It is failing only because it has no space for records. It has the epoch's marker, and still
   // stores leases and consumer state.
   bool full = false;
+  // It has stored no copy of the consumer state in this epoch. If it were admitted, a power cut
+  // could leave it in sync without any ack.
+  bool lacks_acks = false;
 
   bool stores_only_state(Offset committed) const { return full && confirmed >= committed; }
 };

@@ -208,6 +208,7 @@ class Owner final : public storage::ReplicaRole,
   std::optional<seglog::Position> committed_end_;  // all that follows was written by this object
 
   ConsumerCapture capture_;
+  bool has_captured_ = false;        // or has tried to
   int awaiting_capture_ = 0;         // calls of capture_now()
   std::deque<ConsumerCopy> offers_;  // that wait to be merged
   bool lacks_acks_;                  // its own consumer state was damaged

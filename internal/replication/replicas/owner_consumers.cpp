@@ -2,6 +2,7 @@
 // follower has stored into its own state, because that may be damaged or older. From then on it
 // sends them copies.
 #include <algorithm>
+#include <utility>
 
 #include "internal/replication/replicas/owner.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
@@ -22,6 +23,7 @@ Task<void> Owner::capture_consumers() {
     auto copy = co_await capture_.capture();
     const bool captured = copy.has_value();
     if (captured && core_.set_consumers(std::move(copy).value())) news_.notify_all();
+    if (!std::exchange(has_captured_, true)) update();
     if (captured) progress_.notify_all();
     if (!captured || (core_.handing() != Handing::flushing && awaiting_capture_ == 0)) {
       const std::size_t intervals =

@@ -83,6 +83,11 @@ OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_
   }
   in_sync.require_leases(log.leases ? current().leases : 0);
 
+  for (std::size_t i = 0; i < followers(); ++i) {
+    in_sync.followers()[i].lacks_acks =
+        !log.has_captured || (consumers_version_ > 0 && current().links[i].stored == 0);
+  }
+
   const Offset committed = todo.commit.value_or(log.committed);
   todo.proposes = in_sync.proposal(row, committed).has_value();
   if (const auto blockers = in_sync.blockers(row, committed); !blockers.empty()) {
@@ -170,7 +175,7 @@ OwnerCore::News OwnerCore::news_for(std::size_t i, const OwnLog& log) const {
   const Link& link = current().links[i];
   const bool full = follower(i).stores_only_state(log.committed);
   if (link.call_due || (link.end != log.sent_end() && !full) || !link.has_offered ||
-      lacks_consumers(link) || owes_storage(link) || follower(i).leases < log.sent_leases())
+      lacks_consumers(link) || owes_storage(i) || follower(i).leases < log.sent_leases())
     return News::urgent;
   if (link.committed == log.committed)
     return link.stored < link.consumers || full ? News::storage : News::none;
@@ -233,7 +238,7 @@ void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::Log
   if (lacks_consumers(link) && reaches >= call.committed && fits) call.consumers = consumers_;
   call.asks_consumers = !link.has_offered;
   call.stores_consumers =
-      owes_storage(link) || (!call.consumers.empty() && link.stored < demanded_);
+      owes_storage(i) || (!call.consumers.empty() && link.stored < demanded_of(i));
   link.sent = {anew && call.chunk.has_value(),
                !call.consumers.empty(),
                call.asks_consumers,

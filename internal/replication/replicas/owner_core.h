@@ -27,6 +27,7 @@ struct OwnLog {
   // The same two, if the last write is being synced. Followers are sent it, but it commits nothing.
   std::optional<seglog::Position> syncing_end = {};
   std::optional<std::uint64_t> syncing_leases = {};
+  bool has_captured = true;  // set_consumers() has been called, if there is any state
 
   seglog::Position sent_end() const { return syncing_end.value_or(end); }
   std::optional<std::uint64_t> sent_leases() const {
@@ -257,8 +258,13 @@ class OwnerCore {
   bool lacks_consumers(const Link& link) const {
     return link.consumers != consumers_version_ && link.has_offered && !merging_;
   }
-  bool owes_storage(const Link& link) const {
-    return link.stored < std::min(demanded_, link.consumers);
+  // Returns the version that the follower is to store at once.
+  std::uint64_t demanded_of(std::size_t i) const {
+    return std::max<std::uint64_t>(demanded_, follower(i).joining ? 1 : 0);
+  }
+  bool owes_storage(std::size_t i) const {
+    const Link& link = current().links[i];
+    return link.stored < std::min(demanded_of(i), link.consumers);
   }
   static void note_consumers(Link& link, const ReplicaState& state);
   bool writes_in(const Assignment& row) const { return epoch() == row.owner_epoch && !failure_; }

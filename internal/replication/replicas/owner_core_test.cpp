@@ -107,6 +107,21 @@ class SteppedOwner : public ::testing::Test {
   OwnerCore core{1s, now};
 };
 
+TEST_F(SteppedOwner, FollowerHasCaughtUp_ItIsAdmittedOnceItHasStoredTheAcks) {
+  apply_in_sync({on("a"), on("b")});
+  core.set_consumers("acks");
+  confirm_all(2);
+  EXPECT_EQ(core.next_proposal(row, log.committed), std::nullopt);
+
+  const AppendCall next = call(kC);
+  EXPECT_TRUE(next.stores_consumers);
+  ReplicaState state = holding(2);
+  state.took_consumers = true;
+  state.consumers = {digest_of_copy(next.consumers), true};
+  EXPECT_TRUE(answer(kC, state));
+  EXPECT_EQ(core.next_proposal(row, log.committed), row.replicas);
+}
+
 TEST_F(SteppedOwner, NewEpoch_AcceptsCommitsOnceEveryMemberHasTheMarker) {
   const AppendCall first = call(kB);
   EXPECT_EQ(first.markers, *view.markers);

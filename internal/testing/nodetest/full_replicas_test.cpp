@@ -156,15 +156,15 @@ TEST_F(FullReplicas, FullFollowersAreDownDuringACommit_AllStopAndServeAgain) {
   begin_with_reserves(kOrderedJobs);
   ASSERT_TRUE(submit(10));
   c.sim.run_for(2s);
-  const auto stop_node = [&](int node) {
-    c.running(node).tasks.spawn("stop", c.running(node).node.stop());
-    c.sim.run_for(15s);
-    c.machine(node).kill(sim::Machine::Kill::process_exit);
-  };
   for (const int node : {1, 3}) leave_free(node, 0);
-  for (const int node : {1, 3}) stop_node(node);
+  for (const int node : {1, 3}) {
+    c.machine(node).kill(sim::Machine::Kill::process_exit);
+    c.sim.run_for(15s);
+  }
   ASSERT_FALSE(submit(5));
-  stop_node(2);
+  c.running(2).tasks.spawn("stop", c.running(2).node.stop());
+  c.sim.run_for(15s);
+  c.machine(2).kill(sim::Machine::Kill::process_exit);
   EXPECT_EQ(c.machine(2).log().count(kTailWithdrawn), 1U);
   for (const int node : {1, 2, 3}) c.machine(node).boot();
   c.sim.run_for(15s);

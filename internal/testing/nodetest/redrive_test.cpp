@@ -67,6 +67,22 @@ TEST_F(Redrives, RejectedMessage_RecordsItsOriginAndReturnsThereWithoutReachingT
   EXPECT_EQ(received(child), numbers(0, 2));
 }
 
+// A report of the old owner could displace that of the new one, with its count.
+TEST_F(Redrives, DuringAHandOver_TheOldOwnerReportsNothing) {
+  begin_with_dead_letters(3);
+  set(dead, &metastore::TopicPatch::replication_factor, 3U);
+  wait_until([&] { return row(dead).in_sync.size() == 3 && !row(dead).moving(); });
+  accept(parent, 1);
+  reject_all(parent);
+  ASSERT_EQ(take(dead).size(), 1U);  // the hand-over waits for this lease
+  ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"dead", PartitionId(0)}, "n1", {}})));
+  c.sim.run_for(250ms);
+  ASSERT_EQ(owner_of(c, dead), 3);
+  const Redrive done = redrive();
+  EXPECT_EQ(done.tally, (RedriveTally{0, 0, 1, {}}));
+  EXPECT_EQ(done.steps, 1U);
+}
+
 TEST_F(Redrives, WithIds_MovesOnlyThoseAndNamesTheMissingOnes) {
   begin_with_dead_letters(3);
   const MessagePtr first = accept(parent, 2), second = accept(parent, 3);
