@@ -71,7 +71,7 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
   messages::TopicBacklog total;
   for (std::uint32_t p = 0; p < row.assignments.size(); ++p) {
     // An unused partition is known to be empty, whoever owns it.
-    if (!row.assignments[p].used && !storage::is_being_rebuilt(row.assignments[p])) continue;
+    if (!storage::may_have_records(row.assignments[p])) continue;
     const wire::PartitionBacklog* reported = find_reported(reports, row, PartitionId(p));
     if (reported == nullptr) {
       ++total.partitions_unavailable;

@@ -245,8 +245,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     if (!messages.empty() && env_.clock.mono() - first_lease > kFillTime) break;
     const std::uint32_t p = (begin + i) % count;
     const Assignment& assignment = topic->assignments[p];
-    if (assignment.owner_node != node_id_ || (!assignment.used && !is_being_rebuilt(assignment)))
-      continue;
+    if (assignment.owner_node != node_id_ || !storage::may_have_records(assignment)) continue;
     if (bytes >= bytes_max) break;
     if (!pinned && !terms.attempt.repeats)
       rotations_.of(*metastore_.view(), incarnation).next = p + 1;

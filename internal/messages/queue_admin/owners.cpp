@@ -12,7 +12,7 @@ constexpr Nanos kOwnerChangePause = std::chrono::milliseconds(50);
 bool is_skipped(AskPolicy::Skip skip, const Assignment& row, bool is_reachable) {
   using enum AskPolicy::Skip;
   return !row.used &&
-         (skip == unused || (skip == without_records && !storage::is_being_rebuilt(row)) ||
+         (skip == unused || (skip == without_records && !storage::may_have_records(row)) ||
           (skip == unused_if_down && !is_reachable));
 }
 

@@ -50,6 +50,8 @@ struct Standing {
 // Whether the partition was reset from the object store, and its log, which ends at `end`, does not
 // include the records there yet.
 bool is_being_rebuilt(const Assignment& row, Offset end = Offset(0));
+// An active remote log proves nothing: tiering activates that of partition 0 for its manifest.
+inline bool may_have_records(const Assignment& row) { return row.used || is_being_rebuilt(row); }
 
 // Marks the error for a partition that is being rebuilt.
 inline constexpr ErrorReason kRebuilding{"rebuilding"};

@@ -152,7 +152,8 @@ void Queue::check_order(const std::vector<Job*>& batch, const Response& response
   std::map<std::string, const Job*> last;  // by key
   for (Job* job : batch) {
     const Job*& before = last[job->content.key];
-    if (before != nullptr && job->rank != 0 && job->rank < before->rank)
+    if (before != nullptr && !job->content.key.empty() && job->rank != 0 &&
+        job->rank < before->rank)
       broken(kOrderHolds, *job, cat("it follows message ", before->content.number, " in a batch"));
     before = job;
   }

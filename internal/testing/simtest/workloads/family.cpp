@@ -214,7 +214,8 @@ Task<void> Family::drain(Queue& queue) {
     co_await settle_many(queue, std::move(leased), {"ack"});
     for (Job* job : queue.open()) {
       if (job->lease || job->due.to < now() + 10s) continue;
-      if (job->may_vanish) queue.give_up(*job);
+      // While a fault lasts, no peek tells the model whether the message is about to die.
+      if (job->may_vanish || (round > 20 && !queue.is_steady(*job))) queue.give_up(*job);
       if (queue.is_steady(*job)) co_await reschedule_job(queue, *job, 0s);
     }
     if (queue.deliverable().empty()) {
