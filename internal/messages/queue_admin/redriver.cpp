@@ -190,7 +190,8 @@ Task<Result<void>> Redriver::take_step(Step& step) {
     co_await sleep_for(env_, step.paced_until - now);
     const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(from.name);
     const Redrive* due = row ? redrive_due_on(*row, node_id_) : nullptr;
-    if (due == nullptr || due->id != redrive.id) co_return ok();
+    if (due == nullptr || due->id != redrive.id || due->steps != redrive.steps)
+      co_return storage::changing_owner();
   }
   if (!page.records.empty()) {
     NARAD_CO_TRY(step.guard, co_await uses_.local.begin_copy(step.source(), from.incarnation));

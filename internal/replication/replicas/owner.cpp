@@ -67,7 +67,9 @@ Task<void> Owner::stop() {
   log_->observe_writes(nullptr);
   leases_.observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
-  if (!current() && core_.handing() == Handing::no && !withholds_) context_.replaced.insert(id_);
+  // After a restart, a node may open a partition before it learns of the successor.
+  const bool has_counted = !withholds_ && delivery_->changes().consumers > 0;
+  if (!current() && core_.handing() == Handing::no && has_counted) context_.replaced.insert(id_);
   if (const std::optional<seglog::Position> tail = tail_to_withdraw()) {
     core_.end_epoch(context_.env.clock.mono());  // the tail's offsets will be used again
     co_return co_await withdraw(*tail);

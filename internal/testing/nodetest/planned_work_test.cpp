@@ -1,5 +1,6 @@
 // An orderly stop, a hand-over and a move repeat no job and no copy. Node 2 is the first owner.
 #include "internal/operations/interface/replicas.h"
+#include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 
 namespace narad::node {
@@ -92,6 +93,32 @@ TEST_F(PlannedWork, NodesStopInTurn_TheOthersWaitForTheLastOwnerAndNameIt) {
   EXPECT_EQ(progress(parent).in_flight, 2U);
   for (const api::LeasedMessage& job : running) EXPECT_TRUE(ack(1, job));
   EXPECT_EQ(progress(parent).backlog, 0U);
+}
+
+TEST_F(PlannedWork, TheLastOwnerLearnsOfItsSuccessorAfterItsStart_ItsCountsHold) {
+  replicate();
+  produce(2);
+  for (const int node : {3, 1}) stop_in_order(node);
+  const api::LeasedMessage job = consume_once(c, 2, parent).value().at(0);
+  ASSERT_TRUE(
+      c.on(2, c.broker(2).settle(parent.name, parent.incarnation, job.handle, SettleMode::nack)));
+  stop_in_order(2);
+  boot({1, 3});
+  // It learns of the failover while it opens the partition, as it does for a follower that lags.
+  c.net.block(1, 2);
+  c.machine(2).boot();
+  c.sim.run_for(100ms);
+  sim::SimFs& disk = c.machine(2).disk();
+  disk.set_watch([&](sim::FsCall, const std::string& path) {
+    c.net.heal();
+    disk.faults.sync_latency = path.starts_with("/data/topics/") ? 500ms : 0ms;
+  });
+  (void)c.on(2, c.running(2).node.partitions().open({parent.name, PartitionId(0)},
+                                                    parent.incarnation, storage::OpenFor::read));
+  disk.set_watch({});
+  disk.faults.sync_latency = 0ms;
+  c.sim.run_for(10s);
+  EXPECT_EQ(take(parent).at(0).delivery_count, 2U);
 }
 
 TEST_F(PlannedWork, TheLastOwnerNeverReturns_APromotionGoesOnWithoutIt) {

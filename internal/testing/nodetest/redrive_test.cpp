@@ -83,6 +83,17 @@ TEST_F(Redrives, DuringAHandOver_TheOldOwnerReportsNothing) {
   EXPECT_EQ(done.steps, 1U);
 }
 
+TEST_F(Redrives, HandOverWhileAStepWaitsForTheRate_EveryMessageIsCounted) {
+  begin_with_dead_letters(3);
+  set(dead, &metastore::TopicPatch::replication_factor, 3U);
+  wait_until([&] { return row(dead).in_sync.size() == 3 && !row(dead).moving(); });
+  accept(parent, 4);
+  reject_all(parent);
+  ASSERT_TRUE(start_redrive({.to = "", .rate = 1}));
+  ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"dead", PartitionId(0)}, "n1", {}})));
+  EXPECT_EQ(finish().tally, (RedriveTally{4, 0, 0, {}}));
+}
+
 TEST_F(Redrives, WithIds_MovesOnlyThoseAndNamesTheMissingOnes) {
   begin_with_dead_letters(3);
   const MessagePtr first = accept(parent, 2), second = accept(parent, 3);
