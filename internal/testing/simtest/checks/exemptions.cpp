@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <optional>
 
 namespace narad::simtest::swarm {
 namespace {
@@ -13,6 +14,8 @@ using enum Moment::Of;
 
 // The time that the nodes get, after a fault has ended, to learn who owns each partition.
 constexpr Time kAftermath = 3s;
+// And after they have replaced an owner.
+constexpr Time kChangeOfOwner = 500ms;
 
 constexpr std::uint32_t kOfLeases = kLeaseHolds | kNoUnknownLease | kSettlementHolds | kLimitsHold |
                                     kNoFailureAdded | kFailuresKept | kWaitHolds;
@@ -29,8 +32,12 @@ constexpr BreachRule kExemptions[] = {
     {"a lease that runs out after a crash", "work-queue.md",
      "a lease that runs out after a crash or a failover counts as a failure only if",
      kFailuresKept | kWaitHolds, unordered, kNodeFailure, kOwner, lapse, 0s},
-    {"a replaced owner", "guarantees.md", "it can deliver a message that its successor has deleted",
-     kRemovalHolds | kWaitHolds, unordered, kSilence, kOwner, sighting, 0s},
+    {"a settlement at a replaced owner", "guarantees.md",
+     "The acks and extensions that it takes meanwhile are lost", kOfLeases, unordered, kSilence,
+     kFormerOwner, change, 0s},
+    {"a delivery by a replaced owner", "guarantees.md",
+     "it can deliver a message that its successor has deleted", kRemovalHolds | kWaitHolds,
+     unordered, kSilence, kFormerOwner, sighting, 0s},
     {"a lost response to a consume", "retries.md",
      "even if the response never reached the consumer", kOfUnseenLeases, all, kNodeFailure,
      kOwner | kEntrance, unanswered, 0s},
@@ -38,8 +45,8 @@ constexpr BreachRule kExemptions[] = {
      "even if the response never reached the consumer", kOfUnseenLeases, all, kCrash | kPowerCut,
      kEntrance, consume, 2s},
     {"a peek of a replaced owner", "guarantees.md",
-     "keeps leasing until it learns that it was replaced", kPeekIsWhole, all, kSilence, kOwner,
-     sighting, 0s},
+     "keeps leasing until it learns that it was replaced", kPeekIsWhole, all,
+     kSilence | kStalledDisk, kFormerOwner, sighting, 0s},
     {"a copy from a mirror", "guarantees.md",
      "the node that accepted it fails, and its mirrors dispatch it too", kStoredOnce,
      without_window, kNodeFailure, kEntrance, produce, 6s},
@@ -59,16 +66,29 @@ bool intersect(const PartitionSet& a, const PartitionSet& b) {
   });
 }
 
+std::optional<Time> last_time_as_owner(const Incident& fault, const PartitionSet& partitions) {
+  std::optional<Time> last;
+  for (const auto& [partition, until] : fault.owned_until) {
+    const auto topic = partitions.find(partition.first);
+    if (topic != partitions.end() && ((topic->second >> partition.second) & 1U) != 0)
+      last = std::max(last.value_or(until), until);
+  }
+  return last;
+}
+
 bool has_struck(const BreachRule& rule, const Incident& fault, const Breach& breach) {
   if ((fault.cause & rule.causes) == 0) return false;
-  const bool by_partition =
-      (rule.roles & kAnyNode) != 0 ||
-      ((rule.roles & kOwner) != 0 && intersect(breach.home, fault.owned)) ||
-      ((rule.roles & kReplicaOnPath) != 0 && intersect(breach.path, fault.replicated));
+  const std::optional<Time> owned_until = last_time_as_owner(fault, breach.home);
+  const auto has_role = [&](const Moment& moment) {
+    unsigned roles = fault.nodes.contains(moment.via) ? kEntrance : 0;
+    if (intersect(breach.path, fault.replicated)) roles |= kReplicaOnPath;
+    if (owned_until) roles |= kFormerOwner;
+    if (owned_until && moment.span.from - kChangeOfOwner <= *owned_until) roles |= kOwner;
+    return (roles & rule.roles) != 0;
+  };
   return std::ranges::any_of(breach.moments, [&](const Moment& moment) {
     return moment.of == rule.moment && moment.span.to + rule.lead >= fault.span.from &&
-           moment.span.from - kAftermath <= fault.span.to &&
-           (by_partition || ((rule.roles & kEntrance) != 0 && fault.nodes.contains(moment.via)));
+           moment.span.from - kAftermath <= fault.span.to && has_role(moment);
   });
 }
 

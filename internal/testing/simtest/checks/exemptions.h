@@ -7,6 +7,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "internal/testing/simtest/checks/job.h"
@@ -39,13 +40,14 @@ std::string_view to_string(Promise promise);
 enum Cause : std::uint8_t {
   kOrderlyStop = 1U << 0U,
   kCrash = 1U << 1U,
-  kSilence = 1U << 2U,  // a hung process or disk, or a broken link
+  kSilence = 1U << 2U,  // a hung process, or a broken link
   kFullDisk = 1U << 3U,
   kStoreOutage = 1U << 4U,
   kPowerCut = 1U << 5U,  // also one that destroys the disk
   kHarmless = 1U << 6U,  // a wrong clock or a slow link, which excuse nothing
+  kStalledDisk = 1U << 7U,
 };
-inline constexpr unsigned kNodeFailure = kCrash | kPowerCut | kSilence | kFullDisk;
+inline constexpr unsigned kNodeFailure = kCrash | kPowerCut | kSilence | kFullDisk | kStalledDisk;
 
 // By topic, with a bit for each partition.
 using PartitionSet = std::map<std::string, std::uint64_t>;
@@ -55,7 +57,10 @@ struct Incident {
   Cause cause;
   Span span;
   std::set<int> nodes;
-  PartitionSet owned = {}, replicated = {};  // by one of those nodes, at any time of the span
+  // By topic and partition, the last time within the span at which one of those nodes was the
+  // owner.
+  std::map<std::pair<std::string, unsigned>, Time> owned_until = {};
+  PartitionSet replicated = {};  // by one of those nodes, at any time of the span
 };
 
 // One broken promise about one message.
@@ -72,7 +77,12 @@ struct Breach {
 // A rule applies if a fault with one of its causes has struck a node in one of its roles, near a
 // moment of its kind.
 struct BreachRule {
-  enum Role : std::uint8_t { kOwner = 1, kReplicaOnPath = 2, kEntrance = 4, kAnyNode = 8 };
+  enum Role : std::uint8_t {
+    kOwner = 1,        // until it is replaced
+    kFormerOwner = 2,  // until the fault ends
+    kReplicaOnPath = 4,
+    kEntrance = 8
+  };
   enum class Topics : std::uint8_t { all, unordered, without_window };
 
   std::string_view name;

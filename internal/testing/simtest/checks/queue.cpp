@@ -19,6 +19,7 @@ void Queue::changed(Settings settings) {
   settings_ = std::move(settings);
   has_freed_ |= settings_.keep_acked && (*settings_.keep_acked < kLong || settings_.bytes_max > 0);
   turns_.clear();
+  changed_at_ = judge_.now();
   for (Job* job : open()) job->may_vanish |= settings_.fanout_only && child_ != nullptr;
 }
 
@@ -116,6 +117,32 @@ bool Queue::may_be_freed(const Job& job) const {
          (job.ending != Ending::none || job.may_be_carried || was_redriven || !is_steady(job));
 }
 
+// A log is freed from its start, so all that follows the oldest needed message may count.
+bool Queue::may_be_full() const {
+  constexpr Time kLag = 6s;
+  constexpr std::int64_t kRecordOverhead = 160;
+  const Time recent = judge_.now() - kLag;
+  if (changed_at_ > recent || doubts() > 0) return true;
+  std::int64_t backlog = 0, bytes = 0;
+  const bool frees = settings_.keep_acked && *settings_.keep_acked < kLong;
+  Time needed_from = frees ? recent - settings_.window : Time(0);
+  for (const auto& [number, job] : jobs_) {
+    if (job.ending != Ending::none && job.moments.back().span.to < recent) continue;
+    ++backlog;
+    needed_from = std::min(needed_from, job.born - kLag);
+  }
+  // The segment in which the window begins is sealed at an eighth of the limit, or a batch later.
+  std::int64_t before = settings_.window > 0s ? settings_.bytes_max / 4 : 0;
+  for (auto arrival = arrivals_.rbegin(); arrival != arrivals_.rend(); ++arrival) {
+    if (arrival->first < needed_from && before <= 0) break;
+    const std::int64_t size = static_cast<std::int64_t>(arrival->second) + kRecordOverhead;
+    bytes += size;
+    if (arrival->first < needed_from) before -= size;
+  }
+  return (settings_.backlog_max > 0 && backlog >= settings_.backlog_max) ||
+         (settings_.bytes_max > 0 && bytes >= settings_.bytes_max);
+}
+
 Time Queue::rests_at() {
   Time latest{0};
   for (const Job* job : open()) {
@@ -173,6 +200,7 @@ Job& Queue::store(const Content& content, Span due, std::vector<Moment> origin, 
          .moments = std::move(origin),
          .story = std::move(job.story)};
   job.note(judge_.now(), cat(how, ", due at ", show(due.from)));
+  arrivals_.emplace_back(judge_.now(), copy.bytes);
   return job;
 }
 

@@ -9,6 +9,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -109,6 +110,8 @@ class Queue {
   // Whether it was acked after a plain life in this topic, and no fault can bring it back.
   bool is_long_finished(const Job& job) const;
   bool may_be_freed(const Job& job) const;
+  // Whether it may have been at a limit of its size or its backlog in the last seconds.
+  bool may_be_full() const;
   // Returns when the last short lease ends, or the last copy arrives.
   Time rests_at();
   // Counts the strays, and their sightings.
@@ -127,7 +130,7 @@ class Queue {
   Job* take_dead_letter(Job& origin, Span span);
   bool check_delivery(Job& job, const Sighting& seen, const Response& response);
   void check_order(const std::vector<Job*>& batch, const Response& response);
-  void check_offers(const std::vector<Job*>& first_times);
+  void check_offers(const std::vector<Job*>& first_times, bool is_alone);
   void check_leases(Job& job, const std::vector<Job*>& open, const Response& response);
   void check_rate(Job& job, const Response& response);
   void apply(Job& job, const Settlement& how, const Response& response);
@@ -158,8 +161,12 @@ class Queue {
   std::map<std::size_t, Job> jobs_;  // by number
   std::vector<Job> originals_;       // as they were accepted
   std::shared_ptr<Strays> strays_ = std::make_shared<Strays>();
+  Time changed_at_{0};
   std::uint64_t last_rank_ = 0;
   std::vector<Moment> consumes_;
+  std::vector<std::pair<Time, std::size_t>> arrivals_;  // with the bytes of each message
+  // The highest offset of a first delivery, by partition, key and priority.
+  std::map<std::tuple<std::int64_t, std::string, int>, std::int64_t> last_offers_;
   std::map<std::pair<std::string, std::int64_t>, std::vector<Time>> turns_;  // by key and partition
 };
 

@@ -139,7 +139,7 @@ std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Re
   }
   judge_.reach.hit("seen: a delivery", leased.size());
   if (settings_.ordered) check_order(leased, response);
-  if (is_alone && !first_times.empty()) check_offers(first_times);
+  check_offers(first_times, is_alone);
   const std::vector<Job*> others = leased.empty() ? leased : open();
   for (Job* job : leased) {
     check_leases(*job, others, response);
@@ -170,19 +170,19 @@ void Queue::check_order(const std::vector<Job*>& batch, const Response& response
 }
 
 // A partition offers the new messages of a key and a priority in the order in which it has them.
-void Queue::check_offers(const std::vector<Job*>& first_times) {
+void Queue::check_offers(const std::vector<Job*>& first_times, bool is_alone) {
   const auto line_of = [](const Job& job) {
     return std::tuple(job.place->partition, job.content.key, job.content.priority);
   };
-  std::map<std::tuple<std::int64_t, std::string, int>, const Job*> last;
-  for (const Job* job : first_times) last[line_of(*job)] = job;
-  for (Job* other : open()) {
-    if (!other->place || !other->is_untouched() || other->may_vanish || other->content.key.empty())
-      continue;
-    const auto later = last.find(line_of(*other));
-    if (later != last.end() && later->second->place->offset > other->place->offset)
-      broken(kOfferedInOrder, *other,
-             cat("message ", later->second->content.number, " was leased"));
+  for (Job* job : first_times) {
+    const auto last = last_offers_.find(line_of(*job));
+    if (last != last_offers_.end() && last->second > job->place->offset && !job->may_vanish)
+      broken(kOfferedInOrder, *job, cat("offset ", last->second, " was leased before"));
+  }
+  for (const Job* job : first_times) {
+    if (!is_alone || job->content.key.empty()) continue;
+    std::int64_t& last = last_offers_[line_of(*job)];
+    last = std::max(last, job->place->offset);
   }
 }
 

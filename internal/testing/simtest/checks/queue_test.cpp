@@ -36,8 +36,9 @@ class QueueModel : public ::testing::Test {
     edit(settings);
     queue.changed(settings);
   }
-  void crash_owner_of(std::uint64_t partitions) {
-    judge.incidents.push_back({kCrash, {now, now + 1s}, {1}, {{"jobs", partitions}}});
+  // The node stays down for a minute, and is replaced after a second.
+  Incident crash_of_owner(unsigned partition) const {
+    return {kCrash, {now, now + 1min}, {1}, {{{"jobs", partition}, now + 1s}}};
   }
 
   Time now = 100s;
@@ -97,7 +98,7 @@ TEST_F(QueueModel, Counts_MustAgreeWithTheStates) {
 
 TEST_F(QueueModel, MessageIsInNoPeek_NoCrashExcusesIt) {
   begin();
-  crash_owner_of(1);
+  judge.incidents.push_back(crash_of_owner(0));
   now += 1s;
   std::vector<Queue::Difference> differences;
   (void)queue.compare({}, {now, now}, differences);
@@ -116,26 +117,41 @@ TEST_F(QueueModel, CommittedMessageIsMissingFromOnePeek_ThatIsFinal) {
 
 TEST_F(QueueModel, LaterMessageOfAKeyComesFirst_ItHasOvertaken) {
   for (const std::size_t number : {1, 2}) queue.accepted(content(number), response(202));
-  std::vector<Queue::Difference> differences;
-  (void)queue.compare({sighting(1, 0), sighting(2, 0)}, {now, now}, differences);
   deliver(sighting(2));
+  deliver(sighting(1));
   EXPECT_THAT(judge.violation(), HasSubstr("overtaken: message 1"));
+}
+
+TEST_F(QueueModel, SizeLimit_CountsWhatIsUnfinishedOrInTheWindow) {
+  change([](Settings& settings) {
+    settings.bytes_max = 300;
+    settings.keep_acked = 0s;
+    settings.window = 30s;
+  });
+  begin();
+  deliver(sighting(2));
+  for (int i = 0; i < 2; ++i) settle({"ack"});
+  now += 20s;
+  EXPECT_TRUE(queue.may_be_full());
+  now += 1min;
+  EXPECT_FALSE(queue.may_be_full());
 }
 
 TEST_F(QueueModel, AckedMessageReturns_OnlyACrashOfItsOwnerSoonAfterTheAckExcusesIt) {
   struct Case {
-    std::uint64_t partitions;
+    unsigned partition;
     Time after;
     bool is_excused;
   };
-  for (const Case& c : {Case{1, 1s, true}, Case{2, 1s, false}, Case{1, 10s, false}}) {
+  for (const Case& c :
+       {Case{0, 1s, true}, Case{1, 1s, false}, Case{0, 10s, false}, Case{0, -10s, false}}) {
     Judge own([this] { return now; });
     Queue jobs(own, "jobs", {});
     jobs.accepted(content(1), response(202));
     (void)jobs.delivered({sighting(1)}, response(200));
     jobs.settled(*jobs.open().front(), {"ack"}, response(204));
     now += c.after;
-    own.incidents.push_back({kCrash, {now, now + 1s}, {1}, {{"jobs", c.partitions}}});
+    own.incidents.push_back(crash_of_owner(c.partition));
     now += 1min;
     EXPECT_EQ(jobs.delivered({sighting(1)}, response(200)).size(), 1U);
     EXPECT_EQ(own.violation().empty(), c.is_excused) << own.violation();

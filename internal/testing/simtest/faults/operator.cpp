@@ -124,18 +124,22 @@ void Operator::begin(Cause cause, std::set<int> nodes) {
   incident_ = cluster_.begin_incident(cause, std::move(nodes));
 }
 
-// During a lasting fault, the load balancer avoids a node that has failed by itself.
+// After a while, the load balancer avoids a node that has failed by itself.
 Task<void> Operator::let_last() {
-  if (!is_over_)
-    co_return co_await client_.wait(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 10'000));
+  if (!is_over_) co_await client_.wait(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 12'000));
+  if (!is_over_ && random_.below(3) != 0) co_return;
   const bool was_in_rotation = cluster_.member(node_).in_rotation;
   if (const Incident& fault = cluster_.judge.incidents[*incident_];
       fault.nodes.size() == 1 && fault.cause != kHarmless)
     cluster_.member(node_).in_rotation = false;
-  cluster_.tolerate();
-  while (!is_over_()) co_await client_.wait(100ms);
+  if (is_over_) {
+    cluster_.tolerate();
+    while (!is_over_()) co_await client_.wait(100ms);
+    cluster_.interrupt();
+  } else {
+    co_await client_.wait(1ms * random_.below(8'000));
+  }
   cluster_.member(node_).in_rotation = was_in_rotation;
-  cluster_.interrupt();
 }
 
 int Operator::other() const {
@@ -263,11 +267,18 @@ Task<void> Operator::reset_connections() {
   }
 }
 
-// The calls that hang never return, so the machine must be reset.
+// The calls that hang return after some seconds, or never, so that the machine must be reset.
 Task<void> Operator::stall_disk() {
-  begin(kSilence, {node_});
+  begin(kStalledDisk, {node_});
   sim::Machine& machine = cluster_.machine(node_);
-  const Time usual = std::exchange(machine.disk().faults.sync_latency, kLong);
+  const bool returns = !is_over_ && random_.below(2) == 0;
+  const Time length = returns ? Time(1s * random_.range(2, 15)) : kLong;
+  const Time usual = std::exchange(machine.disk().faults.sync_latency, length);
+  if (returns) {
+    co_await client_.wait(length);
+    machine.disk().faults.sync_latency = usual;
+    co_return co_await client_.wait(length);
+  }
   co_await let_last();
   machine.disk().faults.sync_latency = usual;
   const std::size_t reset = cluster_.begin_incident(kPowerCut, {node_});
@@ -279,41 +290,50 @@ Task<void> Operator::stall_disk() {
   cluster_.end_incident(reset);
 }
 
-// Another program takes all the space, or leaves 3 %. The disks stay full through a restart or a
-// crash.
+// The node, or all of them, restart while the disks are full. One may stay down until they are not.
+Task<void> Operator::restart_while_full(const std::vector<int>& nodes) {
+  co_await client_.wait(1ms * random_.below(6'000));
+  const std::vector<int> restarted = random_.below(2) == 0 ? nodes : std::vector{node_};
+  const bool crashes = restarted.size() == 1 && random_.below(2) == 0;
+  if (!crashes) co_await stop(restarted);
+  const std::size_t down = cluster_.begin_incident(crashes ? kCrash : kOrderlyStop,
+                                                   {restarted.begin(), restarted.end()});
+  if (crashes) cluster_.machine(node_).kill_soon(Kill::process_exit);
+  const bool stays_down =
+      cluster_.all_disks_stay_full && restarted.size() == 1 && random_.below(2) == 0;
+  if (!stays_down) {
+    for (const int node : restarted) cluster_.start(node, 1s);
+  }
+  co_await client_.wait(2s);
+  cluster_.end_incident(down);
+  if (cluster_.all_disks_stay_full && !stays_down) {
+    for (const int node : restarted) cluster_.member(node).in_rotation = true;
+  }
+}
+
+// Another program takes all the space, or leaves 3 %, on one node after the other.
 Task<void> Operator::fill(std::vector<int> nodes) {
   begin(kFullDisk, {nodes.begin(), nodes.end()});
   const std::uint64_t percent_left = random_.below(3) == 0 ? 3 : 0;
+  if (is_over_ && nodes.size() > 1) cluster_.all_disks_stay_full = true;
+  if (is_over_) (void)is_over_();  // the clients go on
+  std::ranges::rotate(nodes, std::ranges::find(nodes, node_));
   for (const int node : nodes) {
     sim::SimFs& disk = cluster_.machine(node).disk();
     const auto ballast = disk.open(kBallastPath, OpenMode::create);
     const std::uint64_t available = disk.space("/").value().available;
     const std::uint64_t left = std::min(available, disk.faults.capacity_bytes / 100 * percent_left);
     NARAD_ASSERT(ballast.value()->allocate(available - left));
+    if (random_.below(2) == 0) co_await client_.wait(1ms * random_.below(3'000));
   }
-  if (is_over_ && nodes.size() > 1) cluster_.all_disks_stay_full = true;
-  if (is_over_) (void)is_over_();  // the clients go on
-  if (random_.below(2) == 0) {
-    co_await client_.wait(1ms * random_.below(6'000));
-    const std::vector<int> restarted = random_.below(2) == 0 ? nodes : std::vector{node_};
-    const bool crashes = restarted.size() == 1 && random_.below(2) == 0;
-    if (!crashes) co_await stop(restarted);
-    const std::size_t down = cluster_.begin_incident(crashes ? kCrash : kOrderlyStop,
-                                                     {restarted.begin(), restarted.end()});
-    if (crashes) cluster_.machine(node_).kill_soon(Kill::process_exit);
-    for (const int node : restarted) cluster_.start(node, 1s);
-    co_await client_.wait(2s);
-    cluster_.end_incident(down);
-    if (cluster_.all_disks_stay_full) {
-      for (const int node : restarted) cluster_.member(node).in_rotation = true;
-    }
-  }
+  if (random_.below(3) != 0) co_await restart_while_full(nodes);
   co_await let_last();
   cluster_.all_disks_stay_full = false;
   for (const int node : nodes) {
     NARAD_ASSERT(cluster_.machine(node).disk().remove(kBallastPath));
     NARAD_ASSERT(cluster_.machine(node).disk().sync_dir("/"));
   }
+  cluster_.start(node_);
   co_await await_ready(nodes);
   co_await client_.wait(kRefillTime);
 }

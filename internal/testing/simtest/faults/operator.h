@@ -46,6 +46,7 @@ class Operator {
   Task<void> stop(std::vector<int> nodes);
   Task<void> await_in_sync();
   Task<void> crash(std::vector<int> nodes, sim::Machine::Kill how);
+  Task<void> restart_while_full(const std::vector<int>& nodes);
   Task<void> fill(std::vector<int> nodes);
   int other() const;
 

@@ -66,7 +66,8 @@ Task<bool> Patience::again() {
   if (healthy >= limit_) co_return false;
   const Time pause = std::min<Time>(2s, 100ms + (now - began_) / 3);
   if (healthy > 4s) cluster_.awaited_until = std::max(cluster_.awaited_until, now + pause + 2s);
-  co_await sleep_for(cluster_.client_env(), pause);
+  const bool served = cluster_.serves();
+  co_await sleep_for(cluster_.client_env(), served ? pause : 20ms);
   co_return true;
 }
 

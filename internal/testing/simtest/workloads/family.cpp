@@ -25,6 +25,8 @@ std::span<const Family::Operation> Family::operations() {
       {"old_handle", 20, &Family::use_old_handle, {}},
       {"abandon", 10, &Family::abandon, {}},
       {"idle", 3, &Family::idle, {}},
+      {"build_up", 5, &Family::build_up, {}},
+      {"flow", 4, &Family::flow, {}},
       {"repeat", 10, &Family::repeat, {}},
       {"fill", 5, &Family::fill, {}},
       {"delete", 20, &Family::remove, {"DELETE /messages/{id}"}},
@@ -62,6 +64,12 @@ Family::Family(Cluster& cluster, int number, const Phase& phase)
       last_number_(static_cast<std::size_t>(number) * 1'000'000) {
   for (const sim::Fault& line : cluster.plan.faults) {
     if (line.at_ms == 0 && line.node == number) choices_.insert(line.kind);
+  }
+  // A family has favourite operations.
+  for (const Operation& operation : operations()) {
+    const std::uint32_t factor = !operation.is_basic && chance(15) ? 8 : 1;
+    if (operation.is_basic || choices_.contains(cat("do:", operation.name)))
+      weights_[&operation] = operation.weight * factor;
   }
 }
 
@@ -104,16 +112,23 @@ void Family::record_features(const Queue& queue, const Operation& operation) {
   if (child_->settings().child_delay > 0s) meet("use:delay_child");
 }
 
-Task<void> Family::step(bool only_basic) {
+// After an outage, any operation is as likely as another to be the first that a node gets.
+Task<const Family::Operation*> Family::draw_operation(bool only_basic) {
+  const bool follows_outage = !cluster_.serves();
+  while (!cluster_.serves()) co_await client_.wait(10ms);
   std::vector<const Operation*> menu;
-  for (const Operation& operation : operations()) {
-    if (operation.is_basic || (!only_basic && choices_.contains(cat("do:", operation.name))))
-      menu.insert(menu.end(), operation.weight, &operation);
+  for (const auto& [operation, weight] : weights_) {
+    if (operation->is_basic || !only_basic)
+      menu.insert(menu.end(), follows_outage ? 1 : weight, operation);
   }
+  co_return one_of(menu);
+}
+
+Task<void> Family::step(bool only_basic) {
+  const Operation* operation = co_await draw_operation(only_basic);
   std::vector<Queue*> targets;
   for (Queue& queue : queues_)
     targets.insert(targets.end(), queue.source() != nullptr ? 1 : 5, &queue);
-  const Operation* operation = one_of(menu);
   Queue& queue = *one_of(targets);
   current_ = &queue;
   cluster_.judge.reach.hit(cat("operation: ", operation->name));
@@ -165,10 +180,8 @@ Task<void> Family::work_on_full_disks() {
   for (Queue& queue : queues_) {
     current_ = &queue;
     for (std::optional<Patience> patience;;) {
-      std::vector<Job*> jobs = queue.open();
-      std::erase_if(jobs, [](const Job* job) { return !job->lease; });
-      co_await settle_many(queue, std::move(jobs), {"ack"});
-      jobs = queue.deliverable();
+      co_await ack_all(queue);
+      std::vector<Job*> jobs = queue.deliverable();
       std::erase_if(jobs, [](const Job* job) { return !job->place; });
       if (jobs.empty() || queue.settings().key_rate_max > 0) break;
       if (!patience) patience.emplace(cluster_, kSettlingTime);
@@ -209,14 +222,14 @@ Task<void> Family::drain(Queue& queue) {
       if (queue.settings().fair) patch["max_in_flight_per_key"] = patch["max_rate_per_key"] = "0";
       co_await change(queue, std::move(patch));
     }
-    std::vector<Job*> leased = queue.open();
-    std::erase_if(leased, [](const Job* job) { return !job->lease; });
-    co_await settle_many(queue, std::move(leased), {"ack"});
+    co_await ack_all(queue);
     for (Job* job : queue.open()) {
       if (job->lease || job->due.to < now() + 10s) continue;
       // While a fault lasts, no peek tells the model whether the message is about to die.
       if (job->may_vanish || (round > 20 && !queue.is_steady(*job))) queue.give_up(*job);
-      if (queue.is_steady(*job)) co_await reschedule_job(queue, *job, 0s);
+      if (!queue.is_steady(*job)) continue;
+      const bool has_worker = job->old_lease && !job->old_lease->sqs && !queue.settings().ordered;
+      co_await (has_worker && chance(70) ? ack_late(queue, *job) : reschedule_job(queue, *job, 0s));
     }
     if (queue.deliverable().empty()) {
       co_await client_.wait(500ms);

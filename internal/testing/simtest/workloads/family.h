@@ -67,6 +67,7 @@ class Family {
   static Request sqs(const Queue& queue, std::string action, Members members = {});
   Queue& top() { return *top_; }
   void record_features(const Queue& queue, const Operation& operation);
+  Task<const Operation*> draw_operation(bool only_basic);
   Task<void> step(bool only_basic);
   Task<void> finish(Phase phase);
   Task<void> work_on_full_disks();
@@ -92,17 +93,22 @@ class Family {
   void check_space(const Reply& accepted, std::size_t bytes);
   Task<bool> send();
   Task<void> produce(Queue&);
+  Task<void> build_up(Queue& queue);
+  Task<void> flow(Queue&);
   Task<void> repeat(Queue&);
   Task<void> fill(Queue&);
 
   // workers.cpp
   static Sighting sighting_of(const Json& message);
+  void check_latency(Queue& queue, const Reply& reply);
   Task<Received> request_messages(Queue& queue, Poll poll);
   Task<void> take(Queue& queue, const Received& received, bool is_alone = true);
   Task<bool> receive(Queue& queue, Poll poll);
   Task<Reply> send_settlement(Queue& queue, Lease lease, Settlement how);
   Settlement draw_settlement(const Queue& queue, const Lease& lease);
   Task<void> settle_many(Queue& queue, std::vector<Job*> jobs, Settlement how);
+  Task<void> ack_all(Queue& queue);
+  Task<void> ack_late(Queue& queue, Job& job);
   Task<void> make_deliverable(Queue& queue);
   Task<void> consume(Queue& queue);
   Task<void> settle(Queue& queue);
@@ -143,6 +149,7 @@ class Family {
   Client client_;
   sim::Rng random_;
   std::set<std::string> choices_;
+  std::map<const Operation*, std::uint32_t> weights_;  // of the operations that it has
   std::optional<Phase> finished_;
   bool drains_ = false;
 

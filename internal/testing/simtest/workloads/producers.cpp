@@ -148,6 +148,10 @@ Task<bool> Family::send() {
   const bool is_healthy = reply.span.from - kDeliveryTime > cluster_.healthy_since() &&
                           cluster_.member(reply.via).in_rotation &&
                           !cluster_.member(reply.via).leaves && !cluster_.all_disks_stay_full;
+  const bool is_certain = !cluster_.judge.has_failure_in({Time(0), now()}) &&
+                          reply.span.from - top().settings().window > cluster_.healthy_since();
+  if (is_full && is_healthy && is_certain && !top().may_be_full())
+    top().fail(kLimitsHold, "it is below its limits, but a produce gets " + reply.text);
   if (!is_full && (is_healthy || !reply.asks_for_repeat()))
     top().fail(kTrueResponse, cat("a produce through n", reply.via, " gets ", reply.text));
   co_return false;
@@ -156,6 +160,26 @@ Task<bool> Family::send() {
 Task<void> Family::produce(Queue&) {
   if (top().open().size() < (has("deep_backlog") ? kDeepBacklog : kShallowBacklog))
     (void)co_await send();
+}
+
+// The workers are away, and producers go on.
+Task<void> Family::build_up(Queue& queue) {
+  for (std::uint64_t bursts = random_.range(2, 3); bursts > 0; --bursts) {
+    for (std::uint64_t left = random_.range(1, 5); left > 0; --left) (void)co_await send();
+    if (bursts > 1) co_await client_.wait(1s * random_.range(2, 20));
+    if (choices_.contains("do:move") && chance(30)) co_await move(queue);
+  }
+}
+
+// Steady traffic, with workers that keep up.
+Task<void> Family::flow(Queue&) {
+  const Time pause = one_of<Time>({100ms, 500ms, 3s});
+  for (std::uint64_t left = random_.range(10, 30); left > 0; --left) {
+    (void)co_await send();
+    co_await client_.wait(pause);
+    (void)co_await receive(top(), {0s, kLong, 200});
+    co_await ack_all(top());
+  }
 }
 
 Task<void> Family::repeat(Queue&) {

@@ -12,6 +12,8 @@ using namespace std::chrono_literals;
 
 namespace {
 
+constexpr Time kConsumeTime = 700ms;
+
 std::int64_t integer_in(std::string_view text) {
   return parse_number<std::int64_t>(text).value_or(0);
 }
@@ -56,6 +58,23 @@ Sighting Family::sighting_of(const Json& message) {
   return seen;
 }
 
+// A node whose process has ended holds up no consume once its partitions have other owners.
+void Family::check_latency(Queue& queue, const Reply& reply) {
+  const Time since = std::max(reply.span.from, cluster_.has_owners_since(queue.name()));
+  const auto may_delay = [&](const Incident& fault) {
+    return fault.cause != kCrash && fault.span.from <= reply.span.to &&
+           fault.span.to >= reply.span.from - 10s;
+  };
+  if (reply.status != 0 && reply.span.to - since > kConsumeTime &&
+      std::ranges::any_of(cluster_.judge.incidents,
+                          [&](const Incident& fault) {
+                            return fault.cause == kCrash && fault.span.from <= reply.span.to &&
+                                   fault.span.to >= reply.span.to;
+                          }) &&
+      std::ranges::none_of(cluster_.judge.incidents, may_delay))
+    queue.fail(kProgress, cat("a consume has waited from ", show(since), ": ", reply.text));
+}
+
 Task<Family::Received> Family::request_messages(Queue& queue, Poll poll) {
   const bool through_sqs = poll.most <= 10 && uses("sqs", 40);
   Request request{chance(20) ? "POST" : "GET",
@@ -78,6 +97,7 @@ Task<Family::Received> Family::request_messages(Queue& queue, Poll poll) {
     seen.lease.since = got.reply.span.from;
     seen.lease.ends = got.reply.span.plus(poll.visibility.value_or(queue.settings().visibility));
   }
+  if (poll.wait == 0s && !queue.settings().ordered) check_latency(queue, got.reply);
   if (!got.reply.asks_for_repeat() && got.reply.status != 200 && got.reply.status != 204)
     queue.fail(kTrueResponse, "a consume gets " + got.reply.text);
   co_return got;
@@ -241,6 +261,12 @@ Task<void> Family::settle_many(Queue& queue, std::vector<Job*> jobs, Settlement 
   }
 }
 
+Task<void> Family::ack_all(Queue& queue) {
+  std::vector<Job*> jobs = queue.open();
+  std::erase_if(jobs, [](const Job* job) { return !job->lease; });
+  co_await settle_many(queue, std::move(jobs), {"ack"});
+}
+
 Task<void> Family::settle_batch(Queue& queue) {
   std::vector<Job*> jobs = queue.open();
   std::erase_if(jobs,
@@ -254,9 +280,15 @@ Task<void> Family::use_old_handle(Queue& queue) {
     return each.old_lease && !each.old_lease->sqs && queue.is_steady(each);
   });
   if (job == nullptr) co_return;
-  Settlement how{one_of<std::string>({"ack", "nack", "extend", "release"})};
-  if (!queue.settings().ordered && uses("late", 50)) how = {"ack", {}, true};
+  if (!queue.settings().ordered && uses("late", 50)) co_return co_await ack_late(queue, *job);
+  const Settlement how{one_of<std::string>({"ack", "nack", "extend", "release"})};
   queue.settled_with_old_handle(*job, how, co_await send_settlement(queue, *job->old_lease, how));
+}
+
+// A worker finishes a job that it has given back long ago.
+Task<void> Family::ack_late(Queue& queue, Job& job) {
+  const Settlement how{"ack", {}, true};
+  queue.settled_with_old_handle(job, how, co_await send_settlement(queue, *job.old_lease, how));
 }
 
 // A worker dies during the last allowed delivery. The dead letter must arrive although nothing asks

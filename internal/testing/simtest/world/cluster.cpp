@@ -181,6 +181,11 @@ std::vector<int> Cluster::joined() const {
   return nodes;
 }
 
+bool Cluster::serves() const {
+  return std::ranges::any_of(members,
+                             [](const Member& one) { return one.joined && one.in_rotation; });
+}
+
 bool Cluster::is_ready(int node) const {
   Process* process = machine(node).up() ? &machine(node).component<Process>() : nullptr;
   return process != nullptr && process->runs && process->node.broker().readiness().ready;
@@ -207,6 +212,22 @@ void Cluster::observe() {
   for (Incident& incident : judge.incidents) {
     if (incident.span.to == Time::max()) note_partitions(incident);
   }
+  note_owners();
+}
+
+void Cluster::note_owners() {
+  std::set<std::string> running;
+  for (const int node : joined()) {
+    if (is_ready(node)) running.insert(machine(node).host());
+  }
+  each_log(newest_.get(), [&](const LogName&, const Topic& topic, const Assignment& row) {
+    if (!running.contains(row.owner_node) || row.moving()) lacked_owner_at_[topic.name] = sim.now();
+  });
+}
+
+Time Cluster::has_owners_since(const std::string& topic) const {
+  const auto found = lacked_owner_at_.find(topic);
+  return found != lacked_owner_at_.end() ? found->second : Time(0);
 }
 
 // A node that is taking a partition over counts as its owner.
@@ -216,7 +237,7 @@ void Cluster::note_partitions(Incident& incident) {
     for (const int node : incident.nodes) {
       const std::string& host = machine(node).host();
       const bool owns = row.owner_node == host || row.target_node == host;
-      if (owns) incident.owned[topic.name] |= bit;
+      if (owns) incident.owned_until[{topic.name, log.partition.partition.value()}] = sim.now();
       if (owns || row.disk_on(host) != nullptr) incident.replicated[topic.name] |= bit;
     }
   });

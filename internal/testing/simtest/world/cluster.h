@@ -1,6 +1,7 @@
 #pragma once
 // Cluster is the simulated world of "swarm": the nodes, an object store, and the machine on which
 // the clients and the operator run. It survives the crashes of the nodes.
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -53,7 +54,12 @@ class Cluster {
   // Is Time::max() during a fault.
   Time healthy_since() const { return healthy_since_; }
 
+  // Returns the last time at which a partition of the topic was moving, or had no ready owner.
+  Time has_owners_since(const std::string& topic) const;
+
   std::vector<int> joined() const;
+  // Whether a node is in rotation.
+  bool serves() const;
   bool is_ready(int node) const;
   bool is_stopping(int node) const;
   // Whether every replica is in sync, apart from those that a move is adding.
@@ -84,11 +90,13 @@ class Cluster {
   Task<void> run_stop(Process& process, int node);
   void on_down(int node);
   void note_partitions(Incident& incident);
+  void note_owners();
 
   const int founders_ = static_cast<int>(plan.option("nodes", 3));
   sim::Machine store_{sim, net, 8, "s3"}, clients_{sim, net, 9, "clients"};
   metastore::ViewPtr newest_;
   Time healthy_since_{0};
+  std::map<std::string, Time> lacked_owner_at_;  // by topic
 };
 
 }  // namespace narad::simtest::swarm

@@ -92,8 +92,7 @@ void draw_family(sim::Plan& plan, int family) {
     if (!setting.values.empty()) choose("set:", setting.name, is_rich ? 550'000 : 220'000);
   }
   for (const FeatureChoice& feature : feature_choices())
-    choose("use:", feature.name,
-           is_rich ? std::max<sim::Ppm>(feature.odds, 450'000) : feature.odds);
+    choose("use:", feature.name, is_rich ? feature.odds / 2 + 400'000 : feature.odds);
   for (const Family::Operation& operation : Family::operations()) {
     if (!operation.is_basic) choose("do:", operation.name, 600'000);
   }
@@ -106,7 +105,9 @@ void draw_actions(sim::Plan& plan, sim::Rng& random) {
   for (const Operator::Action& action : Operator::actions()) {
     if ((action.needs_peers && !has_peers) || (!action.is_planned && plan.seed % 3 == 0)) continue;
     if (random.below(3) == 0 || action.name == "restart") kinds.push_back(action.name);
-    if (action.is_tolerated && has_peers) lasting.push_back(action.name);
+    // Full disks have the most variants.
+    if (action.is_tolerated && has_peers)
+      lasting.insert(lasting.end(), action.name == "fill_all_disks" ? 6 : 1, action.name);
   }
   const auto add = [&](std::int64_t at_ms, std::string kind) {
     const auto node = static_cast<int>(random.below(60));
