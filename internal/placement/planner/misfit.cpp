@@ -28,7 +28,8 @@ std::optional<Misfit> misfit_of(const metastore::State& state, const PlannerLimi
           room == limits.capacity.end() || (best && best->room >= room->second))
         continue;
       const std::string& path = i < m->disk_paths.size() ? m->disk_paths[i] : disk;
-      best = Misfit{partition, from, bytes, m->id, disk, path, room->second};
+      best = Misfit{partition, from, bytes,        m->id,
+                    disk,      path, room->second, limits.full.contains({m->id, disk})};
     }
   });
   return best;
@@ -38,9 +39,12 @@ std::string describe(const Misfit& misfit) {
   const std::string size = misfit.bytes ? cat(to_string(misfit.partition), " takes ",
                                               format_bytes(*misfit.bytes), ", and ")
                                         : "";
+  std::string_view obstacle;
+  if (misfit.bytes && *misfit.bytes < misfit.room) obstacle = ", but other copies need it";
+  if (misfit.has_refused)
+    obstacle = ", but that disk gets no copy for five minutes after it has been too full for one";
   return cat(size, "the most room is ", format_bytes(misfit.room), ", on the disk ", misfit.path,
-             " of ", misfit.node,
-             misfit.bytes && *misfit.bytes < misfit.room ? ", but other copies need it" : "");
+             " of ", misfit.node, obstacle);
 }
 
 std::string lack_of_room(const std::vector<Misfit>& misfits, const std::string& member) {

@@ -18,6 +18,7 @@ struct Misfit {
   // The disk with the most room among those that could take it otherwise.
   std::string node, disk, path;
   std::uint64_t room = 0;
+  bool has_refused = false;  // a copy, so the planner avoids it for a while
 };
 
 // Returns nullopt if no disk could take the partition even with more room.

@@ -37,6 +37,13 @@ TEST(DrainOutlook, EachPartitionFitsButNotBoth_IsAnObstacle) {
   EXPECT_THAT(why_unplanned(plan_moves(t.state, t.limits)), HasSubstr("(b/0) cannot move"));
 }
 
+TEST(DrainOutlook, DiskHasRoomButHasJustRefusedACopy_TheMisfitSaysSo) {
+  DrainingNode t;
+  t.limits.full = {{"n2", "d"}};
+  EXPECT_THAT(lack_of_room(plan_moves(t.state, t.limits).misfits, "n1"),
+              HasSubstr("gets no copy for five minutes"));
+}
+
 TEST(DrainOutlook, UnknownSizeOrCapacity_IsSaidToBeUnchecked) {
   DrainingNode no_sizes, no_capacity;
   no_sizes.limits.estimates = nullptr;

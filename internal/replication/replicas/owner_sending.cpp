@@ -85,9 +85,11 @@ bool Owner::is_departing(std::size_t follower) const {
 }
 
 bool Owner::may_depart(std::size_t follower) const {
-  return is_departing(follower) &&
-         (core_.follower(follower).failing ||
-          (!log_->writing_since() && core_.end_of(follower) == log_->view()->end()));
+  if (!is_departing(follower)) return false;
+  // A commit that still waits for another follower would fail with this one.
+  const bool has_no_commit = log_->hwm() == log_->view()->hwm || !core_.refusal().empty();
+  return core_.follower(follower).failing ||
+         (!log_->writing_since() && has_no_commit && core_.end_of(follower) == log_->view()->end());
 }
 
 bool Owner::awaits_departure() const {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "internal/storage/datadir/names.h"
+#include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
 namespace narad::storage {
@@ -13,6 +14,8 @@ namespace {
 
 // A stall is found within 6 s. If this node leads, Raft needs 3 s more to replace it.
 constexpr Nanos kStallTick = std::chrono::milliseconds(500);
+// Without a leader, the node then serves what it has, as one that is cut off does.
+constexpr Nanos kCatchUpTimeMax = std::chrono::seconds(30);
 constexpr Nanos kVolumeSearchInterval = std::chrono::seconds(30);
 
 // Makes a write that needs no space and leaves no file. Returns the directory's volume. An error
@@ -172,8 +175,22 @@ void StallWatch::publish() {
     if (detector_.is_stalled(i)) stalled.insert(directories_[i].disk);
   }
   if (stalled.empty()) responds_ = false;
-  out_of_service_ = !stalled.empty() && others_can_serve();
+  if (stalled.empty() && was_stalled_) {
+    ++catching_up_;
+    tasks_.spawn("stall watch: catch up", catch_up());
+  }
+  was_stalled_ = !stalled.empty();
+  out_of_service_ = (was_stalled_ || catching_up_ > 0) && others_can_serve();
   if (partitions_.health().set_stalled(std::move(stalled))) on_change_();
+}
+
+// The stall has kept the node from learning which partitions it has lost.
+Task<void> StallWatch::catch_up() {
+  const Deadline deadline = Deadline::after(env_, kCatchUpTimeMax);
+  while (!deadline.passed(env_) && !co_await metastore_.barrier(deadline.left(env_)))
+    co_await sleep_for(env_, kStallTick);
+  --catching_up_;
+  publish();
 }
 
 bool StallWatch::has_just_ended() const {
@@ -191,7 +208,8 @@ bool StallWatch::others_can_serve() const {
 
 std::string StallWatch::why_out_of_service() const {
   if (!out_of_service_) return {};
-  return cat("a disk of node ", partitions_.data().identity().node_id, " is stalled");
+  return cat("a disk of node ", partitions_.data().identity().node_id,
+             was_stalled_ ? " is stalled" : " was stalled, and its metadata is not yet current");
 }
 
 }  // namespace narad::storage

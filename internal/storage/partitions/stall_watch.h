@@ -36,8 +36,8 @@ class StallWatch {
   void on_wal_written(Nanos took, std::uint64_t bytes) { on_written(wal_, took, bytes); }
   void on_log_written(const TopicPartition& partition, Nanos took, std::uint64_t bytes);
 
-  // Whether clients should use other nodes: a disk is stalled, and another member
-  // can serve, as far as this node knows. May be called on any thread.
+  // Whether clients should use other nodes: a disk is stalled or the node is catching up after
+  // that, and another member can serve, as far as this node knows. May be called on any thread.
   bool is_out_of_service() const { return out_of_service_; }
   // Returns the same as a text, which is empty while the node is in service.
   std::string why_out_of_service() const;
@@ -60,6 +60,7 @@ class StallWatch {
   void on_written(std::size_t index, Nanos took, std::uint64_t bytes);
   void end_period();
   void publish();
+  Task<void> catch_up();
   bool others_can_serve() const;
 
   Env& env_;
@@ -74,6 +75,8 @@ class StallWatch {
   StallDetector detector_;
   std::optional<Nanos> responded_at_;  // the first end of a probe in the present or the last stall
   bool responds_ = false;              // that is of the present stall
+  bool was_stalled_ = false;           // at the last tick
+  int catching_up_ = 0;                // running calls of catch_up()
   std::atomic<bool> out_of_service_ = false;
   TaskGroup tasks_;
 };

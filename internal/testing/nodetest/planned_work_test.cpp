@@ -209,6 +209,28 @@ TEST_F(PlannedWork, AFollowerThatAChildNeedsHasStopped_TheChildGetsItsCopyOnce) 
   EXPECT_EQ(received(child), numbers(0, 2));
 }
 
+TEST_F(PlannedWork, AFollowerStopsWhileAnotherHasYetToConfirmACopy_TheChildGetsItOnce) {
+  const Topic child = create_child("billing");
+  place(child, 2);
+  set(child, &metastore::TopicPatch::replication_factor, 3U);
+  wait_until([&] { return row(child).in_sync.size() == 3 && !row(child).moving(); });
+  set(child, &metastore::TopicPatch::min_in_sync, 3U);
+  produce(1);
+  c.sim.run_for(5s);
+  ASSERT_EQ(owner_of(c, child), 2);
+  sim::SimFs& slow = c.machine(1).disk();
+  slow.set_watch([&slow](sim::FsCall, const std::string& path) {
+    slow.faults.sync_latency = path.find("/billing/") != std::string::npos ? 1s : 0s;
+  });
+  produce(1);
+  c.sim.run_for(100ms);
+  stop_in_order(3);
+  slow.set_watch({});
+  slow.faults.sync_latency = 0s;
+  boot({3});
+  EXPECT_EQ(received(child), numbers(0, 2));
+}
+
 TEST_F(PlannedWork, ATargetNeverAnswers_TheStopStillHandsOver) {
   replicate();
   create_child("billing");

@@ -133,6 +133,29 @@ TEST_P(StalledDisk, NodeThatMayHaveBeenReplaced_ConfirmsNoAckThatIsLost) {
   }
 }
 
+TEST_P(StalledDisk, DiskReturnsBeforeTheMetadataIsCurrent_TheNodeLeasesNothingOfItsOwn) {
+  produce(well, used);
+  c.sim.run_for(1s);
+  sim::SimFs& disk = c.machine(sick).disk();
+  disk.set_watch([&, end = c.sim.now() + 12s](sim::FsCall, const std::string& path) {
+    const Nanos usual = path.starts_with("/data/metastore") ? 1s : 0s;
+    disk.faults.sync_latency = std::max(usual, end - c.sim.now());
+  });
+  c.sim.run_for(11s);
+  api::ConsumeRequest all{.topic = "used",
+                          .incarnation = used.incarnation,
+                          .partition = {},
+                          .max = kPartitions,
+                          .visibility = 1h};
+  std::size_t leased = 0;
+  for (int i = 0; i < 400; ++i, c.sim.run_for(100ms)) {
+    const int node = i < 10 ? well : sick;
+    if (const auto got = c.on(node, c.broker(node).consume(all))) leased += got.value().size();
+  }
+  EXPECT_EQ(leased, kPartitions);
+  EXPECT_TRUE(c.broker(sick).readiness().ready);
+}
+
 TEST_P(StalledDisk, LeasesGrantedDuringTheStall_ReachTheSuccessor) {
   std::uint32_t p = 0;
   const auto owner = [&] {
