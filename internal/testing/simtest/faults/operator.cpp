@@ -105,6 +105,11 @@ Task<void> Operator::carry_out(const Action& action, const sim::Fault& line) {
   cluster_.judge.reach.hit("action: " + line.kind);
   action_ = action.name;
   co_await (this->*action.run)();
+  if (Cluster::Member& member = cluster_.member(node_); member.joined && !member.in_rotation) {
+    const RaftIndex applied = cluster_.newest()->applied;
+    co_await await("a node's return", 90s, [&] { return cluster_.has_applied(node_, applied); });
+    member.in_rotation = true;
+  }
   if (incident_) cluster_.end_incident(*std::exchange(incident_, std::nullopt));
 }
 
@@ -128,7 +133,6 @@ void Operator::begin(Cause cause, std::set<int> nodes) {
 Task<void> Operator::let_last() {
   if (!is_over_) co_await client_.wait(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 12'000));
   if (!is_over_ && random_.below(3) != 0) co_return;
-  const bool was_in_rotation = cluster_.member(node_).in_rotation;
   if (const Incident& fault = cluster_.judge.incidents[*incident_];
       fault.nodes.size() == 1 && fault.cause != kHarmless)
     cluster_.member(node_).in_rotation = false;
@@ -139,7 +143,6 @@ Task<void> Operator::let_last() {
   } else {
     co_await client_.wait(1ms * random_.below(8'000));
   }
-  cluster_.member(node_).in_rotation = was_in_rotation;
 }
 
 int Operator::other() const {
@@ -211,7 +214,8 @@ Task<void> Operator::leave() {
   if (!member.leaves) co_return;
   member.in_rotation = false;
   meet_topics_on({node_});
-  co_await await("a decommission", 4min, [&] { return !member.joined; });
+  // The planner avoids a disk for five minutes after it has been too full for a copy.
+  co_await await("a decommission", 7min, [&] { return !member.joined; });
   cluster_.judge.reach.hit("seen: a decommission");
 }
 
@@ -333,6 +337,7 @@ Task<void> Operator::fill(std::vector<int> nodes) {
     NARAD_ASSERT(cluster_.machine(node).disk().remove(kBallastPath));
     NARAD_ASSERT(cluster_.machine(node).disk().sync_dir("/"));
   }
+  cluster_.observe();
   cluster_.start(node_);
   co_await await_ready(nodes);
   co_await client_.wait(kRefillTime);

@@ -191,6 +191,11 @@ bool Cluster::is_ready(int node) const {
   return process != nullptr && process->runs && process->node.broker().readiness().ready;
 }
 
+bool Cluster::has_applied(int node, RaftIndex index) const {
+  return is_ready(node) &&
+         machine(node).component<Process>().node.broker().view()->applied >= index;
+}
+
 bool Cluster::is_in_sync() const {
   bool all = true;
   each_log(newest_.get(), [&](const LogName&, const Topic&, const Assignment& row) {

@@ -61,6 +61,8 @@ class Cluster {
   // Whether a node is in rotation.
   bool serves() const;
   bool is_ready(int node) const;
+  // Whether the node is ready, and knows the metadata up to that entry.
+  bool has_applied(int node, RaftIndex index) const;
   bool is_stopping(int node) const;
   // Whether every replica is in sync, apart from those that a move is adding.
   bool is_in_sync() const;
