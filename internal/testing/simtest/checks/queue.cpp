@@ -186,6 +186,17 @@ std::vector<Job*> Queue::deliverable() {
   return ready;
 }
 
+std::set<std::size_t> Queue::certainly_ready() {
+  std::set<std::size_t> numbers;
+  for (const Job* job : settings_.key_rate_max == 0 ? deliverable() : std::vector<Job*>()) {
+    const Span commit{job->born, job->arrives + 1s};
+    const bool is_committed = job->place || (commit.to < judge_.now() && parent_ == nullptr &&
+                                             source_ == nullptr && !judge_.has_failure_in(commit));
+    if (is_committed) numbers.insert(job->content.number);
+  }
+  return numbers;
+}
+
 // ---- changes -----------------------------------------------------------------------------------
 
 Job& Queue::store(const Content& content, Span due, std::vector<Moment> origin, const char* how) {

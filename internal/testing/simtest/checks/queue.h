@@ -8,6 +8,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <tuple>
 #include <utility>
@@ -105,6 +106,8 @@ class Queue {
   std::vector<Job*> all();
   // Returns the messages that no promise or limit can hold back.
   std::vector<Job*> deliverable();
+  // Returns the numbers of those that have been committed, and that no rate holds back.
+  std::set<std::size_t> certainly_ready();
   // Whether the message stays as it is until the client changes it.
   bool is_steady(const Job& job) const;
   // Whether it was acked after a plain life in this topic, and no fault can bring it back.

@@ -97,10 +97,27 @@ Task<void> Operator::make_fault_last(std::function<bool()> is_over) {
   }
 }
 
+// Aims a fault at an owner of a topic, in the few milliseconds in which it serves a request.
+Task<void> Operator::await_request() {
+  constexpr std::string_view kRoutes[] = {"/consume", "/consume", "/ack", "/produce"};
+  const std::string_view route = kRoutes[random_.below(std::size(kRoutes))];
+  cluster_.last_target.clear();
+  for (int left = 1000; left > 0 && cluster_.last_target.find(route) == std::string::npos; --left)
+    co_await client_.wait(1ms);
+  each_log(cluster_.newest().get(), [&](const LogName&, const Topic& topic, const Assignment& row) {
+    if (!cluster_.last_target.starts_with(cat("/v1/topics/", topic.name, '/'))) return;
+    for (const int node : cluster_.joined()) {
+      if (cluster_.machine(node).host() == row.owner_node) node_ = node;
+    }
+  });
+  co_await client_.wait(1us * random_.below(3'000));
+}
+
 Task<void> Operator::carry_out(const Action& action, const sim::Fault& line) {
   const std::vector<int> nodes = cluster_.joined();
   node_ = nodes[static_cast<std::size_t>(line.node) % nodes.size()];
   random_ = sim::Rng(static_cast<std::uint64_t>(line.number));
+  if (!action.is_planned && !is_over_ && random_.below(3) != 0) co_await await_request();
   NARAD_LOG_INFO(cluster_.client_env().log, "action", {"kind", line.kind}, {"node", node_});
   cluster_.judge.reach.hit("action: " + line.kind);
   action_ = action.name;
@@ -131,7 +148,8 @@ void Operator::begin(Cause cause, std::set<int> nodes) {
 
 // After a while, the load balancer avoids a node that has failed by itself.
 Task<void> Operator::let_last() {
-  if (!is_over_) co_await client_.wait(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 12'000));
+  if (is_over_) (void)is_over_();  // the clients go on
+  co_await client_.wait(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 12'000));
   if (!is_over_ && random_.below(3) != 0) co_return;
   if (const Incident& fault = cluster_.judge.incidents[*incident_];
       fault.nodes.size() == 1 && fault.cause != kHarmless)
@@ -298,11 +316,12 @@ Task<void> Operator::stall_disk() {
 Task<void> Operator::restart_while_full(const std::vector<int>& nodes) {
   co_await client_.wait(1ms * random_.below(6'000));
   const std::vector<int> restarted = random_.below(2) == 0 ? nodes : std::vector{node_};
-  const bool crashes = restarted.size() == 1 && random_.below(2) == 0;
+  const bool crashes = random_.below(2) == 0;
   if (!crashes) co_await stop(restarted);
   const std::size_t down = cluster_.begin_incident(crashes ? kCrash : kOrderlyStop,
                                                    {restarted.begin(), restarted.end()});
-  if (crashes) cluster_.machine(node_).kill_soon(Kill::process_exit);
+  for (const int node : crashes ? restarted : std::vector<int>())
+    cluster_.machine(node).kill_soon(Kill::process_exit);
   const bool stays_down =
       cluster_.all_disks_stay_full && restarted.size() == 1 && random_.below(2) == 0;
   if (!stays_down) {
@@ -318,9 +337,10 @@ Task<void> Operator::restart_while_full(const std::vector<int>& nodes) {
 // Another program takes all the space, or leaves 3 %, on one node after the other.
 Task<void> Operator::fill(std::vector<int> nodes) {
   begin(kFullDisk, {nodes.begin(), nodes.end()});
-  const std::uint64_t percent_left = random_.below(3) == 0 ? 3 : 0;
+  const std::uint64_t percent_left = random_.below(4) == 0 ? 3 : 0;
   if (is_over_ && nodes.size() > 1) cluster_.all_disks_stay_full = true;
   if (is_over_) (void)is_over_();  // the clients go on
+  if (is_over_) co_await client_.wait(1ms * random_.below(4'000));
   std::ranges::rotate(nodes, std::ranges::find(nodes, node_));
   for (const int node : nodes) {
     sim::SimFs& disk = cluster_.machine(node).disk();
@@ -328,7 +348,7 @@ Task<void> Operator::fill(std::vector<int> nodes) {
     const std::uint64_t available = disk.space("/").value().available;
     const std::uint64_t left = std::min(available, disk.faults.capacity_bytes / 100 * percent_left);
     NARAD_ASSERT(ballast.value()->allocate(available - left));
-    if (random_.below(2) == 0) co_await client_.wait(1ms * random_.below(3'000));
+    if (random_.below(3) != 0) co_await client_.wait(1ms * random_.below(3'000));
   }
   if (random_.below(3) != 0) co_await restart_while_full(nodes);
   co_await let_last();

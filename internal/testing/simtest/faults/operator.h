@@ -38,6 +38,7 @@ class Operator {
   Task<void> await(std::string what, Time limit, std::function<bool()> done);
 
  private:
+  Task<void> await_request();
   Task<void> carry_out(const Action& action, const sim::Fault& line);
   void meet_topics_on(const std::set<int>& nodes);
   void begin(Cause cause, std::set<int> nodes);

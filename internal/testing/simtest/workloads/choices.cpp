@@ -23,7 +23,7 @@ std::span<const SettingChoice> setting_choices() {
       {"ordered", {"true"}},
       {"keep_acked_ms", {"0", "0", "0", "0", "5000", "600000", "null", "\"retention\""}},
       {"max_backlog_messages", {"15", "0"}, true},
-      {"max_size_bytes", {"8000", "30000", "1048576", "0"}, true},
+      {"max_size_bytes", {"8000", "16000", "1048576", "0"}, true},
       {"fanout_only", {"true", "false"}},
       {"fair", {"true", "true", "false"}},
       {"max_in_flight_per_key", {"1", "2", "0"}},

@@ -77,12 +77,14 @@ Client::Client(Cluster& cluster, std::string name)
       random_(cluster.sim.stream(name_)),
       http_(cluster.client_env()) {}
 
-// A load balancer ends the requests to a node that it has taken out of its rotation.
+// A load balancer ends the requests to a node that does not answer its checks.
 Task<void> Client::await_loss_of(int node) {
-  const int boots = cluster_.machine(node).boots();
+  const sim::Machine& machine = cluster_.machine(node);
+  const int boots = machine.boots();
   do {
     co_await wait(1s);
-  } while (cluster_.member(node).in_rotation && cluster_.machine(node).boots() == boots);
+  } while (machine.boots() == boots &&
+           (cluster_.member(node).in_rotation || (machine.up() && !machine.paused())));
 }
 
 Task<Reply> Client::once(Request request) {
@@ -92,6 +94,7 @@ Task<Reply> Client::once(Request request) {
   reply.span = {cluster_.sim.now(), cluster_.sim.now()};
   if (request.node < 0 && nodes.empty()) co_return reply;
   reply.via = request.node >= 0 ? request.node : nodes[random_.below(nodes.size())];
+  cluster_.last_target = request.target;
   const bool is_sqs = request.method == "SQS";
   http::ClientRequest sent(is_sqs ? http::Method::post : http::parse_method(request.method),
                            is_sqs ? "/" : request.target);

@@ -173,7 +173,7 @@ Task<void> Family::run() {
 // Producers keep trying, and consumers must still finish what has been committed.
 Task<void> Family::work_on_full_disks() {
   drains_ = true;
-  for (const Time until = now() + 8s; now() < until;) {
+  for (const Time until = now() + 12s; now() < until;) {
     (void)co_await send();
     co_await client_.wait(1ms * random_.below(1'000));
   }

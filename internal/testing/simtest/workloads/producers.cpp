@@ -67,7 +67,9 @@ Content Family::draw_content(bool through_sqs) {
   } else if (!(through_sqs && topic.ordered) && uses("delays", 30)) {
     content.delay = one_of<Time>({1s, 3s, 8s});
   }
-  if (large_bytes_left_ > 0 && uses("large_payloads", 50)) {
+  // Small messages would fit into the space that the files have allocated in advance.
+  if (large_bytes_left_ > 0 &&
+      (uses("large_payloads", 50) || (cluster_.all_disks_stay_full && chance(50)))) {
     const bool is_largest = !content.tagged && content.priority == 0 && chance(5);
     content.bytes = is_largest ? kPayloadBytesMax : random_.range(10'000, 100'000);
     large_bytes_left_ -= std::min(large_bytes_left_, content.bytes);

@@ -58,20 +58,17 @@ Sighting Family::sighting_of(const Json& message) {
   return seen;
 }
 
-// A node whose process has ended holds up no consume once its partitions have other owners.
+// A node whose process has ended holds up no consume once its partitions have other owners. An
+// ordered topic also waits for a follower, because it commits its leases.
 void Family::check_latency(Queue& queue, const Reply& reply) {
   const Time since = std::max(reply.span.from, cluster_.has_owners_since(queue.name()));
-  const auto may_delay = [&](const Incident& fault) {
-    return fault.cause != kCrash && fault.span.from <= reply.span.to &&
-           fault.span.to >= reply.span.from - 10s;
-  };
-  if (reply.status != 0 && reply.span.to - since > kConsumeTime &&
-      std::ranges::any_of(cluster_.judge.incidents,
-                          [&](const Incident& fault) {
-                            return fault.cause == kCrash && fault.span.from <= reply.span.to &&
-                                   fault.span.to >= reply.span.to;
-                          }) &&
-      std::ranges::none_of(cluster_.judge.incidents, may_delay))
+  if (reply.status == 0 || reply.span.to - since < kConsumeTime || queue.settings().ordered) return;
+  unsigned causes = 0;
+  for (const Incident& fault : cluster_.judge.incidents) {
+    if (fault.span.to >= reply.span.from - (fault.cause == kCrash ? 0s : 10s))
+      causes |= fault.cause;
+  }
+  if (causes == kCrash)
     queue.fail(kProgress, cat("a consume has waited from ", show(since), ": ", reply.text));
 }
 
@@ -89,6 +86,8 @@ Task<Family::Received> Family::request_messages(Queue& queue, Poll poll) {
     if (poll.visibility) members["VisibilityTimeout"] = cat(*poll.visibility / 1s);
     request = sqs(queue, "ReceiveMessage", std::move(members));
   }
+  const std::set<std::size_t> waiting =
+      poll.wait > 0s ? queue.certainly_ready() : std::set<std::size_t>();
   Received got{co_await client_.once(std::move(request)), {}};
   for (const Json& message : got.reply.body[through_sqs ? "Messages" : "messages"].items()) {
     Sighting& seen =
@@ -97,7 +96,8 @@ Task<Family::Received> Family::request_messages(Queue& queue, Poll poll) {
     seen.lease.since = got.reply.span.from;
     seen.lease.ends = got.reply.span.plus(poll.visibility.value_or(queue.settings().visibility));
   }
-  if (poll.wait == 0s && !queue.settings().ordered) check_latency(queue, got.reply);
+  if (poll.wait == 0s || (!got.messages.empty() && waiting.contains(got.messages.front().number)))
+    check_latency(queue, got.reply);
   if (!got.reply.asks_for_repeat() && got.reply.status != 200 && got.reply.status != 204)
     queue.fail(kTrueResponse, "a consume gets " + got.reply.text);
   co_return got;
@@ -125,6 +125,7 @@ Task<void> Family::consume(Queue& queue) {
   if (!drains_ && uses("short_leases", 40)) poll.visibility = one_of<Time>({1s, 2s, 4s});
   if (!drains_ && choices_.contains("set:visibility_timeout_ms") && chance(20))
     poll.visibility.reset();
+  if (!queue.deliverable().empty() && chance(50)) poll.wait = 2s;
   if (co_await receive(queue, poll) || cluster_.healthy_since() > now()) co_return;
   if (!queue.deliverable().empty() && !knows_all(queue)) co_await audit(queue);
   const std::uint64_t doubts = queue.doubts();

@@ -49,7 +49,8 @@ void draw_knobs(const sim::Sim& sim, Config& config, node::NodeOptions& options)
   sim::Rng random = sim.stream("swarm knobs");
   const auto sometimes = [&] { return random.below(2) == 0; };
   options.log.segment_bytes = std::uint64_t{4096} << random.below(8);
-  config.tiering.roll_after = 1s * random.range(3, 10);
+  config.tiering.roll_after = 1s * random.range(2, 6);
+  config.timing.tiering_pulse = 1s * random.range(1, 3);
   if (sometimes()) config.replication.return_after = 1s * random.range(3, 10);
   if (sometimes()) config.storage.codec = "zstd";
   if (sometimes()) options.cache_bytes = 64U << 10U;
