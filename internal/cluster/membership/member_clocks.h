@@ -36,10 +36,10 @@ class MemberClocks {
   }
   // The same for a member that doubts its clock.
   void heard_doubted(const std::string& member, Nanos steady, UnixMillis wall) {
-    readings_[member] = {steady, wall};
+    readings_[member].take(steady, wall);
   }
   // Records the time that a member has kept since two clocks agreed on it.
-  void heard_confirmed(Nanos steady, UnixMillis time) { confirmed_ = {steady, time}; }
+  void heard_confirmed(Nanos steady, UnixMillis time) { confirmed_.take(steady, time); }
   // Returns the median of the recent readings, or the two in the middle. A single wrong clock
   // cannot put the true time outside them. A confirmed time decides between the two. Returns
   // nullopt with fewer than two readings.
@@ -51,7 +51,7 @@ class MemberClocks {
     if (times.size() < 2) return std::nullopt;
     std::ranges::sort(times);
     TimeBounds middle{times[(times.size() - 1) / 2], times[times.size() / 2]};
-    if (const auto time = confirmed_ ? confirmed_->at(steady) : std::nullopt)
+    if (const auto time = confirmed_.at(steady))
       middle.earliest = middle.latest = std::clamp(*time, middle.earliest, middle.latest);
     return middle;
   }
@@ -72,14 +72,24 @@ class MemberClocks {
  private:
   struct Reading {
     Nanos steady{0};
-    UnixMillis wall{0};
+    std::optional<UnixMillis> wall;
+    std::optional<Nanos> behind_since;  // later reports have been behind it
     // Returns what the clock reads at `now`, unless the reading is too old.
     std::optional<UnixMillis> at(Nanos now) const {
-      if (now - steady > kReadingAgeMax) return std::nullopt;
-      return wall.plus((now - steady) / std::chrono::milliseconds(1));
+      if (!wall || now - steady > kReadingAgeMax) return std::nullopt;
+      return wall->plus((now - steady) / std::chrono::milliseconds(1));
+    }
+    // A report that a broken link has held up looks like a step back, but only for a moment.
+    void take(Nanos now, UnixMillis reported) {
+      constexpr std::chrono::milliseconds kMoment(500);
+      if (const auto expected = at(now); expected && reported.plus(kMoment.count()) < *expected) {
+        behind_since = behind_since.value_or(now);
+        if (now - *behind_since < kMoment) return;
+      }
+      *this = {now, reported, std::nullopt};
     }
   };
-  std::optional<Reading> confirmed_;
+  Reading confirmed_;
   std::map<std::string, Reading> readings_;
   std::map<std::string, Nanos> ahead_;  // wall minus steady time; includes former members
 };

@@ -40,5 +40,16 @@ TEST(MemberClocks, TimeIs_WhatAMajorityHasReached) {
   EXPECT_EQ(off_by({kYear, kYear, 0}), kYear) << "against most of them nobody can tell";
 }
 
+TEST(MemberClocks, DelayedReportBesideAWrongClock_DoesNotMoveTheTime) {
+  constexpr UnixMillis kStart(1'000'000'000);
+  MemberClocks clocks;
+  for (const char* member : {"a", "b", "c"}) clocks.heard(member, 0s, kStart);
+  for (const Nanos at : {5s, 10s}) clocks.heard("a", at, UnixMillis(1000));
+  clocks.heard("b", 10s, kStart.plus(3000));
+  EXPECT_EQ(clocks.bounds(10s).value().earliest, kStart.plus(10'000));
+  clocks.heard("b", 11s, kStart.plus(4000));
+  EXPECT_EQ(clocks.bounds(11s).value().earliest, kStart.plus(4000)) << "the clock has stepped back";
+}
+
 }  // namespace
 }  // namespace narad::cluster
