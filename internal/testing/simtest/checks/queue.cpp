@@ -280,6 +280,14 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
       breach.path[queue->name_] = UINT64_MAX;
   }
   breach.moments = job.moments;
+  // A copy that is due during an outage may be made at its end.
+  for (const Incident& outage : judge_.incidents) {
+    for (Moment& moment : breach.moments) {
+      if (moment.of == Moment::Of::copy && outage.cause != kHarmless &&
+          outage.span.from <= moment.span.to)
+        moment.span.to = std::max(moment.span.to, std::min(outage.span.to, judge_.now()));
+    }
+  }
   breach.moments.push_back({Moment::Of::sighting, {judge_.now(), judge_.now()}});
   if (job.may_be_carried) breach.moments.push_back({Moment::Of::carry, {job.born, judge_.now()}});
   if (job.lease && !job.is_held(judge_.now()))

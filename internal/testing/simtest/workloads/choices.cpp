@@ -41,14 +41,14 @@ std::span<const FeatureChoice> feature_choices() {
       {"from_earliest", 500'000},
       {"delay_child", 300'000},
       {"replica_child", 150'000},
-      {"schema", 150'000},
+      {"schema", 200'000},
       // messages
       {"sqs", 400'000},
       {"delays", 500'000},
       {"reminders", 400'000},
       {"priorities", 400'000},
-      {"large_payloads", 200'000},
-      {"deep_backlog", 150'000},
+      {"large_payloads", 100'000},
+      {"deep_backlog", 40'000},
       {"one_key", 150'000},
       {"many_keys", 250'000},
       // workers

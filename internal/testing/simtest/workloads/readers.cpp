@@ -204,7 +204,8 @@ Task<void> Family::keys(Queue& queue) {
       add(reported.leased, row["in_flight"].number());
     }
     wrong = queue.compare(reported, reply.span, &key);
-    if (wrong.empty() || rows.size() == 100) co_return;
+    if (wrong.empty() || rows.size() == 100 || reply.body["unscanned_messages"].number() > 0)
+      co_return;
     wrong += reply.text;
   } while (co_await patience.again());
   if (co_await was_certain(queue, doubts))

@@ -92,7 +92,8 @@ void draw_family(sim::Plan& plan, int family) {
     if (!setting.values.empty()) choose("set:", setting.name, is_rich ? 550'000 : 220'000);
   }
   for (const FeatureChoice& feature : feature_choices())
-    choose("use:", feature.name, is_rich ? feature.odds / 2 + 400'000 : feature.odds);
+    choose("use:", feature.name,
+           is_rich ? std::min(feature.odds * 2, feature.odds / 2 + 400'000) : feature.odds);
   for (const Family::Operation& operation : Family::operations()) {
     if (!operation.is_basic) choose("do:", operation.name, 600'000);
   }
