@@ -418,9 +418,12 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
     NARAD_CO_TRY(const auto topic, row(id.topic, batch.incarnation));
     rules = {topic->topic.ordering, topic->topic.kept_ms()};
   }
+  const Offset committed = pin->log->hwm();
   auto committing = pin->deduplicator ? pin->deduplicator->commit(std::move(batch), rules)
                                       : pin->log->commit(std::move(batch));
-  NARAD_CO_TRY(CommitOutcome outcome, co_await std::move(committing));
+  Result<CommitOutcome> result = co_await std::move(committing);
+  if (!result && !delayed.empty()) pin->delivery->expect_unknown_due_times(committed);
+  NARAD_CO_TRY(CommitOutcome outcome, std::move(result));
   if (outcome.appended > 0)
     pin->delivery->note_committed({outcome.first, outcome.first.plus(outcome.appended)}, ids);
   // A time from before the commit could be that of a fast clock which has been corrected since.

@@ -263,6 +263,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Learns the delays of the last records before the opening, which a crash or a failover may have
   // kept from being stored. It goes on where the last call ended, and is cheap once it is done.
   Task<void> read_last_due_times(Deadline deadline);
+  // Makes that function also read the records that have been written from this offset on.
+  void expect_unknown_due_times(Offset from);
   // Returns the consumers that hold leases, or have ended some lately.
   std::vector<SeenConsumer> holders();
   // Drops the records below `end`, as if retention had deleted them. REQUIRES (proof): it may.

@@ -62,7 +62,7 @@ Task<void> read_inherited_due_times(DeliveryState& me, Deadline deadline) {
     me.inherited_from = batch.value().next;
     for (const StoredRecord& record : batch.value().records) {
       me.note_due_time(record);
-      if (record.commit_time > me.opened_at_wall.plus(kClockErrorMs)) me.inherited_from.reset();
+      if (record.commit_time > me.inherited_until.plus(kClockErrorMs)) me.inherited_from.reset();
     }
     me.offer_and_arm();
     co_await yield(me.env);
@@ -87,6 +87,11 @@ void DeliveryState::complete(PeekedRecord& found, StoredRecord record) {
   }
   found.state = MessageState::delayed;
   found.wait_ms = static_cast<std::uint64_t>((*due - now()) / std::chrono::milliseconds(1));
+}
+
+void Delivery::expect_unknown_due_times(Offset from) {
+  state_->inherited_from = std::min(from, state_->inherited_from.value_or(from));
+  state_->inherited_until = state_->env.clock.wall_millis();
 }
 
 Task<void> Delivery::read_last_due_times(Deadline deadline) {

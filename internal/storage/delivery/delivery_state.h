@@ -59,9 +59,10 @@ struct DeliveryState {
   Offset due_times_read{0};  // the table has been told the due times of the records below it
   Offset last_due_times_from = source->bounds().hwm;  // likewise, from it up to the opening
   std::optional<UnixMillis> last_committed_at;        // before the opening, once it has been read
-  // A new owner commits the end of its log only after the opening. Unset once that has been read.
+  // Records from here on may be committed without a running call: those of an earlier owner, and
+  // those of a call that has failed. Unset once all that were written until then have been read.
   std::optional<Offset> inherited_from = last_due_times_from;
-  const UnixMillis opened_at_wall = env.clock.wall_millis();
+  UnixMillis inherited_until = env.clock.wall_millis();
   std::set<Offset> fetching;  // from the object store, for consumers
   Event fetch_ended{env};
 

@@ -157,6 +157,26 @@ TEST_F(TrueCounts, DelayedJustBeforeACrash_DoNotCountAsReady) {
   EXPECT_EQ(states_of(once_complete()), States(1, 0, 5));
 }
 
+TEST_F(TrueCounts, CommitSucceedsAfterItsCallHasFailed_ItsDelayedMessagesDoNotCountAsReady) {
+  begin_counting(3);
+  replicate();
+  set(parent, &metastore::TopicPatch::min_in_sync, 3U);
+  for (int i = 0; i < 2; ++i, c.sim.run_for(10s)) accept(parent, 1);
+  sim::SimFs& slow = c.machine(3).disk();
+  slow.set_watch([&slow](sim::FsCall, const std::string& path) {
+    slow.faults.sync_latency = path.find("/orders/") != std::string::npos ? 3s : 0s;
+  });
+  accept(parent, 2, delayed_by(24h));
+  c.sim.run_for(200ms);
+  slow.set_watch({});
+  slow.faults.sync_latency = 0s;
+  c.machine(3).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(5s);
+  c.machine(3).boot();
+  c.sim.run_for(20s);
+  EXPECT_EQ(states_of(once_complete()), States(2, 0, 2));
+}
+
 TEST_F(TrueCounts, ReadyAndDelayedMessagesAfterAnOrderlyRestart_AreCountedWithoutOpening) {
   begin_counting(1);
   accept(parent, 3);
