@@ -37,7 +37,7 @@ enum Promise : std::uint32_t {
 // Says how the promise was broken.
 std::string_view to_string(Promise promise);
 
-enum Cause : std::uint8_t {
+enum Cause : std::uint16_t {
   kOrderlyStop = 1U << 0U,
   kCrash = 1U << 1U,
   kSilence = 1U << 2U,  // a hung process, or a broken link
@@ -46,6 +46,8 @@ enum Cause : std::uint8_t {
   kPowerCut = 1U << 5U,  // also one that destroys the disk
   kHarmless = 1U << 6U,  // a wrong clock or a slow link, which excuse nothing
   kStalledDisk = 1U << 7U,
+  kReset = 1U << 8U,             // of a machine whose disk stalled, from the start of the stall
+  kStopOfOldCluster = 1U << 9U,  // of all nodes, below the present feature level
 };
 inline constexpr unsigned kNodeFailure = kCrash | kPowerCut | kSilence | kFullDisk | kStalledDisk;
 

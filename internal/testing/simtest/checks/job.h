@@ -44,7 +44,8 @@ struct Lease {
   bool sqs = false;
   Time since{0};
   Span ends;
-  bool behind = false;  // an earlier message of its batch and ordered topic has the same key
+  bool was_revived = false;  // by a late extend, so the broker may not know its holder
+  bool behind = false;       // an earlier message of its batch and ordered topic has the same key
 };
 
 // A message in the response to a consume or a peek.

@@ -200,7 +200,8 @@ Task<void> Operator::stop_all() { co_await stop(cluster_.joined()); }
 
 Task<void> Operator::restart_all() {
   const std::vector<int> nodes = cluster_.joined();
-  begin(kOrderlyStop, {nodes.begin(), nodes.end()});
+  const bool is_old = cluster_.newest()->feature_level < kSupportedFeatureLevel;
+  begin(is_old ? kStopOfOldCluster : kOrderlyStop, {nodes.begin(), nodes.end()});
   co_await stop(nodes);
   for (const int node : nodes) cluster_.start(node, 1ms * random_.below(4'000));
   co_await await_ready(nodes);
@@ -293,16 +294,27 @@ Task<void> Operator::reset_connections() {
 Task<void> Operator::stall_disk() {
   begin(kStalledDisk, {node_});
   sim::Machine& machine = cluster_.machine(node_);
-  const bool returns = !is_over_ && random_.below(2) == 0;
-  const Time length = returns ? Time(1s * random_.range(2, 15)) : kLong;
-  const Time usual = std::exchange(machine.disk().faults.sync_latency, length);
-  if (returns) {
-    co_await client_.wait(length);
-    machine.disk().faults.sync_latency = usual;
-    co_return co_await client_.wait(length);
+  const Time began = cluster_.sim.now();
+  if (!is_over_ && random_.below(2) == 0) {
+    const Time end = began + 1s * random_.range(2, 15);
+    // The latencies of a job's calls add up, so only the first call of each instant gets one.
+    machine.disk().set_watch([&, last = Time(0)](sim::FsCall call, const std::string&) mutable {
+      if (call != sim::FsCall::sync && call != sim::FsCall::sync_dir) return;
+      const Time now = cluster_.sim.now();
+      machine.disk().faults.sync_latency = std::exchange(last, now) != now ? end - now : Time(0);
+    });
+    co_await client_.wait(end - began);
+    machine.disk().set_watch({});
+    machine.disk().faults.sync_latency = Time(0);
+    co_return co_await client_.wait(2s);
   }
+  machine.disk().faults.sync_latency = kLong;
   co_await let_last();
-  machine.disk().faults.sync_latency = usual;
+  machine.disk().faults.sync_latency = Time(0);
+  // This names the partitions that have not failed over.
+  const std::size_t stall = cluster_.begin_incident(kReset, {node_});
+  cluster_.end_incident(stall);
+  cluster_.judge.incidents[stall].span.from = began;
   const std::size_t reset = cluster_.begin_incident(kPowerCut, {node_});
   machine.kill_soon(Kill::power_cut);
   cluster_.start(node_, 1s);
@@ -324,6 +336,7 @@ Task<void> Operator::restart_while_full(const std::vector<int>& nodes) {
     cluster_.machine(node).kill_soon(Kill::process_exit);
   const bool stays_down =
       cluster_.all_disks_stay_full && restarted.size() == 1 && random_.below(2) == 0;
+  cluster_.a_full_node_is_down = stays_down;
   if (!stays_down) {
     for (const int node : restarted) cluster_.start(node, 1s);
   }
@@ -352,7 +365,7 @@ Task<void> Operator::fill(std::vector<int> nodes) {
   }
   if (random_.below(3) != 0) co_await restart_while_full(nodes);
   co_await let_last();
-  cluster_.all_disks_stay_full = false;
+  cluster_.all_disks_stay_full = cluster_.a_full_node_is_down = false;
   for (const int node : nodes) {
     NARAD_ASSERT(cluster_.machine(node).disk().remove(kBallastPath));
     NARAD_ASSERT(cluster_.machine(node).disk().sync_dir("/"));
@@ -388,6 +401,8 @@ Task<void> Operator::lose_disk() {
 Task<void> Operator::wrong_clock() {
   constexpr Time kErrors[] = {30s, 4min, 10min, 3h, 365 * 24h};
   const Time error = kErrors[random_.below(std::size(kErrors))] * (random_.below(2) == 0 ? 1 : -1);
+  // A corrected clock counts as wrong until the leader has heard from it twice.
+  co_await client_.wait(clock_corrected_at_ + 12s - cluster_.sim.now());
   begin(kHarmless, {node_});
   cluster_.machine(node_).clock().step_wall(error);
   if (random_.below(2) == 0) {
@@ -399,6 +414,7 @@ Task<void> Operator::wrong_clock() {
   }
   co_await let_last();
   cluster_.machine(node_).clock().step_wall(-error);
+  clock_corrected_at_ = cluster_.sim.now();
 }
 
 Task<void> Operator::slow_link() {

@@ -72,6 +72,7 @@ class Operator {
 
   Cluster& cluster_;
   Client client_;
+  Time clock_corrected_at_ = -kLong;
   // Of the line that is being carried out:
   std::string_view action_;
   int node_ = 0;

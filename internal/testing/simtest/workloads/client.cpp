@@ -59,7 +59,11 @@ std::string to_json(const std::vector<std::string>& elements) {
   return cat('[', text, ']');
 }
 
-bool Reply::asks_for_repeat() const { return status == 0 || status == 421 || status > 501; }
+// A node that hangs while it reads a request takes the client for too slow.
+bool Reply::asks_for_repeat() const {
+  return status == 0 || status == 421 || status > 501 ||
+         (status == 400 && text.find("within the read timeout") != std::string::npos);
+}
 
 Task<bool> Patience::again() {
   const Time now = cluster_.sim.now(), healthy = now - std::max(began_, cluster_.healthy_since());
@@ -95,6 +99,9 @@ Task<Reply> Client::once(Request request) {
   if (request.node < 0 && nodes.empty()) co_return reply;
   reply.via = request.node >= 0 ? request.node : nodes[random_.below(nodes.size())];
   cluster_.last_target = request.target;
+  // A power cut leaves the idle connections to its node open.
+  const int boots = cluster_.machine(reply.via).boots();
+  if (std::exchange(boots_[reply.via], boots) != boots) http_.close_idle();
   const bool is_sqs = request.method == "SQS";
   http::ClientRequest sent(is_sqs ? http::Method::post : http::parse_method(request.method),
                            is_sqs ? "/" : request.target);

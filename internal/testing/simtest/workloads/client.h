@@ -90,6 +90,7 @@ class Client {
   const std::string name_;
   sim::Rng random_;
   http::Client http_;
+  std::map<int, int> boots_;  // of each node, at the last request to it
 };
 
 }  // namespace narad::simtest::swarm

@@ -173,12 +173,13 @@ Task<void> Family::run() {
 // Producers keep trying, and consumers must still finish what has been committed.
 Task<void> Family::work_on_full_disks() {
   drains_ = true;
-  for (const Time until = now() + 12s; now() < until;) {
+  for (const Time until = now() + 18s; now() < until;) {
     (void)co_await send();
     co_await client_.wait(1ms * random_.below(1'000));
   }
   for (Queue& queue : queues_) {
     current_ = &queue;
+    if (queue.settings().ordered && cluster_.a_full_node_is_down) continue;
     for (std::optional<Patience> patience;;) {
       co_await ack_all(queue);
       std::vector<Job*> jobs = queue.deliverable();

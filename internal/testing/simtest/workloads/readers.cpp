@@ -170,8 +170,12 @@ Task<std::optional<Counts>> Family::read_counts(Queue& queue, std::uint64_t sour
 // The counts must come to agree with the model without a peek, which would open the partitions.
 Task<void> Family::counts(Queue& queue) {
   // The metrics and the list of consumers need every node.
-  const std::uint64_t source =
-      uses("sqs", 40) ? kSqsAttributes : random_.below(phase_ == Phase::lasting_fault ? 2 : 4);
+  const bool knows_holders = std::ranges::none_of(
+      queue.open(), [](const Job* job) { return job->lease && job->lease->was_revived; });
+  const std::uint64_t sources = phase_ == Phase::lasting_fault ? kMetrics
+                                : knows_holders                ? kSqsAttributes
+                                                               : kConsumers;
+  const std::uint64_t source = uses("sqs", 40) ? kSqsAttributes : random_.below(sources);
   if (!knows_all(queue)) co_await audit(queue);
   const std::uint64_t doubts = queue.doubts();
   std::string wrong;

@@ -83,6 +83,7 @@ class Cluster {
   objstore::sim::Bucket bucket;
   std::vector<Member> members;       // the founders, and one more that may join
   bool all_disks_stay_full = false;  // so no record can be stored
+  bool a_full_node_is_down = false;  // so an ordered topic may stop
   std::string last_target;           // of the latest request of any client
   Time awaited_until{0};             // a client waits for progress, so no fault may begin
 
