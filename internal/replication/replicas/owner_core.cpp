@@ -83,9 +83,12 @@ OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_
   }
   in_sync.require_leases(log.leases ? current().leases : 0);
 
+  // No copy is sent during a merge, which may itself wait for a commit that needs an admission.
+  const bool can_send_acks = !merging_ || refusal().empty();
   for (std::size_t i = 0; i < followers(); ++i) {
     in_sync.followers()[i].lacks_acks =
-        !log.has_captured || (consumers_version_ > 0 && current().links[i].stored == 0);
+        can_send_acks &&
+        (!log.has_captured || (consumers_version_ > 0 && current().links[i].stored == 0));
   }
 
   const Offset committed = todo.commit.value_or(log.committed);

@@ -107,6 +107,17 @@ class SteppedOwner : public ::testing::Test {
   OwnerCore core{1s, now};
 };
 
+TEST_F(SteppedOwner, MergeWaitsForACommitThatNeedsAFollower_ItIsAdmittedWithoutTheAcks) {
+  apply_in_sync({on("a"), on("b")});
+  core.set_consumers("acks");
+  core.set_merging(true);
+  confirm_all(2);
+  EXPECT_EQ(core.next_proposal(row, log.committed), std::nullopt);
+  core.on_call_failed(kB);
+  for (int i = 0; i < 2; ++i) update();
+  EXPECT_EQ(core.next_proposal(row, log.committed), (std::vector{on("a"), on("c")}));
+}
+
 TEST_F(SteppedOwner, FollowerHasCaughtUp_ItIsAdmittedOnceItHasStoredTheAcks) {
   apply_in_sync({on("a"), on("b")});
   core.set_consumers("acks");
