@@ -12,6 +12,18 @@ namespace narad::simtest::swarm {
 
 using namespace std::chrono_literals;
 
+namespace {
+
+bool may_be_late(const Request& request) {
+  if (request.method == "SQS") return request.target != "PurgeQueue";
+  const auto names = [&](const char* route) {
+    return request.target.find(route) != std::string::npos;
+  };
+  return request.method == "GET" || names("/produce") || names("/consume") || names("/ack");
+}
+
+}  // namespace
+
 Json::Json(std::string text) {
   auto parsed = json::Document::parse(std::move(text), json::kBodyDepthMax);
   if (!parsed) return;
@@ -81,14 +93,15 @@ Client::Client(Cluster& cluster, std::string name)
       random_(cluster.sim.stream(name_)),
       http_(cluster.client_env()) {}
 
-// A load balancer ends the requests to a node that does not answer its checks.
-Task<void> Client::await_loss_of(int node) {
+// A load balancer ends the requests to a node that does not answer its checks. A node that hangs
+// still carries them out later, which the model expects only of producers and workers.
+Task<void> Client::await_loss_of(int node, bool ends_at_a_hang) {
   const sim::Machine& machine = cluster_.machine(node);
   const int boots = machine.boots();
   do {
     co_await wait(1s);
-  } while (machine.boots() == boots &&
-           (cluster_.member(node).in_rotation || (machine.up() && !machine.paused())));
+  } while (machine.boots() == boots && (cluster_.member(node).in_rotation ||
+                                        (machine.up() && !(machine.paused() && ends_at_a_hang))));
 }
 
 Task<Reply> Client::once(Request request) {
@@ -114,7 +127,7 @@ Task<Reply> Client::once(Request request) {
   Endpoint to{cluster_.machine(reply.via).host(), is_sqs ? kSqsPort : kHttpPort};
   const Deadline deadline = Deadline::after(cluster_.client_env(), 1min);
   auto got = (co_await result_before(http_.request(std::move(to), std::move(sent), deadline),
-                                     await_loss_of(reply.via)))
+                                     await_loss_of(reply.via, may_be_late(request))))
                  .value_or(Error(Errc::unknown_outcome, "the node has gone down"));
   reply.span.to = cluster_.sim.now();
   if (got) {

@@ -84,7 +84,7 @@ class Client {
   Task<void> give_up(std::string why);
 
  private:
-  Task<void> await_loss_of(int node);
+  Task<void> await_loss_of(int node, bool ends_at_a_hang);
 
   Cluster& cluster_;
   const std::string name_;

@@ -150,7 +150,9 @@ Task<bool> Family::send() {
   const bool is_healthy = reply.span.from - kDeliveryTime > cluster_.healthy_since() &&
                           cluster_.member(reply.via).in_rotation &&
                           !cluster_.member(reply.via).leaves && !cluster_.all_disks_stay_full;
-  const bool is_certain = !cluster_.judge.has_failure_in({Time(0), now()}) &&
+  // Each change of the owner adds to a log, and makes the age of its segments uncertain.
+  const bool is_certain = cluster_.judge.incidents.size() < 3 && !choices_.contains("do:move") &&
+                          !cluster_.judge.has_failure_in({Time(0), now()}) &&
                           reply.span.from - top().settings().window > cluster_.healthy_since();
   if (is_full && is_healthy && is_certain && !top().may_be_full())
     top().fail(kLimitsHold, "it is below its limits, but a produce gets " + reply.text);

@@ -208,8 +208,9 @@ Task<void> Family::keys(Queue& queue) {
       add(reported.leased, row["in_flight"].number());
     }
     wrong = queue.compare(reported, reply.span, &key);
-    if (wrong.empty() || rows.size() == 100 || reply.body["unscanned_messages"].number() > 0)
-      co_return;
+    const bool is_whole = std::ssize(rows) == reply.body["total_keys"].number() &&
+                          reply.body["unscanned_messages"].number() == 0;
+    if (wrong.empty() || !is_whole) co_return;
     wrong += reply.text;
   } while (co_await patience.again());
   if (co_await was_certain(queue, doubts))
