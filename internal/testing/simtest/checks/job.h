@@ -77,6 +77,7 @@ struct Moment {
     carry,       // it could move within its partition
     consume,     // any consume of its topic
     unanswered,  // one that got no response
+    overdue,     // one that took longer than the shortest lease
     sighting     // the response that shows the broken promise
   };
   Of of;

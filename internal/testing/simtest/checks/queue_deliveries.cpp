@@ -110,6 +110,8 @@ std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Re
   consumes_.push_back({Moment::Of::consume, response.span, response.via});
   if (response.status == 0)
     consumes_.push_back({Moment::Of::unanswered, response.span, response.via});
+  if (response.span.to - response.span.from > 1s)
+    consumes_.push_back({Moment::Of::overdue, response.span, response.via});
   std::vector<Lease> strays;
   std::vector<Job*> leased, first_times;
   std::set<std::string> keys;
