@@ -252,6 +252,7 @@ Task<Result<void>> Store::write_batch(Stream& stream, std::shared_ptr<Batch> bat
     auto added = std::make_shared<StoredFile>();
     added->path = join_path(options_.directory, file_name({stream.origin, ++last_number_}));
     added->contents.emplace();
+    added->created_at = env_.clock.mono();
     added->end = append.header.size();
     stream.files.push_back(std::move(added));
   }
@@ -272,7 +273,8 @@ Task<Result<void>> Store::write_batch(Stream& stream, std::shared_ptr<Batch> bat
   const auto handle = co_await blocking(env_, "mirror append", std::move(job));
   file->writing = false;
   file->written_at = env_.clock.mono();
-  if (!handle || file->end >= options_.file_bytes) file->sealed = true;
+  const bool is_old = file->written_at - file->created_at >= options_.file_age;
+  if (!handle || file->end >= options_.file_bytes || is_old) file->sealed = true;
   if (!handle) co_return handle.error();
   if (!file->sealed) file->handle = handle.value();
   file->contents->add(batch->contents);
@@ -306,8 +308,11 @@ Task<Result<void>> Store::compact(Stream& stream, StoredFilePtr file,
 }
 
 Task<Result<void>> Store::remove(Stream& stream, StoredFilePtr file) {
-  // The directory is not synced: a file that returns after a crash causes duplicates at worst.
-  auto job = [&fs = env_.fs, path = file->path] { return fs.remove(path); };
+  auto job = [&fs = env_.fs, path = file->path]() -> Result<void> {
+    NARAD_TRY(fs.remove(path));
+    (void)fs.sync_dir(parent_path(path));  // a file that returns only causes duplicates
+    return ok();
+  };
   const Result<void> removed = co_await blocking(env_, "mirror remove", std::move(job));
   if (!removed && removed.error().code() != Errc::not_found) co_return removed;
   resize(*file, 0);

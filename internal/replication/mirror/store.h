@@ -20,7 +20,9 @@ namespace narad::mirror {
 struct StoreOptions {
   std::string directory;  // created by the first write
   std::uint64_t bytes_max = 10ull << 30;
-  std::uint64_t file_bytes = 8u << 20;            // a file takes no more writes at this size
+  std::uint64_t file_bytes = 8u << 20;  // a file takes no more writes at this size
+  // Or at this age. A mirror that restarts together with the source dispatches whole files again.
+  Nanos file_age = std::chrono::seconds(3);
   std::uint64_t waiting_bytes_max = 128U << 20U;  // in memory; a further write is refused
 };
 
@@ -33,7 +35,7 @@ struct StoredFile {
   std::shared_ptr<File> handle;
   bool sealed = false;
   std::uint64_t end = 0;  // of the records
-  Nanos written_at{0};
+  Nanos created_at{0}, written_at{0};
 
   // Ends the writes to the file. Returns whether it may be read, rewritten or removed.
   bool seal();

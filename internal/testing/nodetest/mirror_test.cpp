@@ -118,6 +118,26 @@ TEST_F(WalMirrors, SourceIsLostAndTheMirrorLosesPower_TheMirrorDeliversWithoutRa
   EXPECT_FALSE(holds_any(2));
 }
 
+TEST_F(WalMirrors, AllNodesLosePower_OnlyTheLastSecondsAreRepeated) {
+  const auto cut_power = [this] {
+    for (const int i : {1, 2, 3}) machine(i).kill(sim::Machine::Kill::power_cut);
+    for (const int i : {1, 2, 3}) machine(i).boot();
+    sim.run_for(45s);
+  };
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_TRUE(produce(topic, "job"));
+    sim.run_for(500ms);
+  }
+  cut_power();
+  EXPECT_THAT(count_stored(), ::testing::AllOf(::testing::Ge(100U), ::testing::Le(108U)));
+
+  topic = create("quiet", 2);
+  ASSERT_TRUE(produce(topic, "job"));
+  sim.run_for(3s);
+  cut_power();
+  EXPECT_EQ(count_stored(), 1U);
+}
+
 TEST_F(WalMirrors, SourceClaimsARecord_TheMirrorKeepsItUntilItIsDispatched) {
   source_stuck = true;
   ASSERT_TRUE(produce(topic, "a"));
