@@ -82,6 +82,21 @@ void Batch::pass_returned(Progress& progress) const {
   }
 }
 
+void Batch::pass_unstored(const Unstored& copied, Progress& progress) const {
+  for (const auto& [offset, id] : copied) {
+    if (offset >= from_ && offset.minus(from_) < records() &&
+        messages_[offset.minus(from_)]->id == id)
+      progress.mark_copied(offset);
+  }
+}
+
+void Batch::list_copied(const Progress& progress, Unstored& copied) const {
+  for (std::size_t i = 0; i < messages_.size(); ++i) {
+    if (progress.copied(from_.plus(i)) && !messages_[i]->id.empty())
+      copied[from_.plus(i)] = messages_[i]->id;
+  }
+}
+
 std::vector<Part> Batch::parts(const Progress& progress, const CursorSpec& cursor,
                                PartitionCounts counts) const {
   std::map<PartitionId, Part> by_partition;

@@ -2,6 +2,7 @@
 // The decisions of a cursor about records: which ones go into a batch, when they are due, which
 // partition of the child gets each, and which ones have been copied. Pure.
 #include <chrono>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -50,6 +51,10 @@ class Progress {
   std::vector<bool> copied_;  // by distance from next_
 };
 
+// Records that the child has, although the stored position is before them. Each has its id, because
+// an offset may name another record under a later ownership.
+using Unstored = std::map<Offset, MessageId>;
+
 // The records of a batch that go to one partition of the child, in the order read.
 struct Part {
   PartitionId partition{0};
@@ -81,6 +86,10 @@ class Batch {
 
   // Marks the records that a redrive has returned to the parent. The child has them already.
   void pass_returned(Progress& progress) const;
+  // Marks the records that an earlier cursor has copied.
+  void pass_unstored(const Unstored& copied, Progress& progress) const;
+  // Adds the records of this batch that have been copied.
+  void list_copied(const Progress& progress, Unstored& copied) const;
 
   Offset from() const { return from_; }
   Offset end() const { return end_; }

@@ -49,18 +49,25 @@ Shared::Shared(Env& e, Options o, metastore::Proposer& m, storage::Partitions& p
           e, [&m](Nanos deadline) { return m.barrier(deadline); }, kBarrierDeadline),
       tasks(e) {}
 
-Cursor::Cursor(Shared& shared, CursorSpec spec, std::shared_ptr<ParentLog> parent)
+Cursor::Cursor(Shared& shared, CursorSpec spec, std::shared_ptr<ParentLog> parent,
+               Unstored inherited)
     : shared_(shared),
       env_(shared.env),
       spec_(std::move(spec)),
       parent_(std::move(parent)),
       wake_(shared.env),
+      inherited_(std::move(inherited)),
       limits_(shared.options.batch) {}
 
 void Cursor::stop() {
   if (std::exchange(stopped_, true)) return;
   wake_.notify_all();
   parent_->changed().notify_all();
+}
+
+Unstored Cursor::take_unstored() {
+  if (batch_) batch_->list_copied(*progress_, inherited_);
+  return std::move(inherited_);
 }
 
 bool Cursor::over() const {
@@ -324,6 +331,7 @@ Task<Result<void>> Cursor::commit_batch() {
     const PartitionCounts counts{view->topics.find(spec_.parent.id.topic)->topic.partitions,
                                  view->topics.find(spec_.child)->topic.partitions};
     batch_->pass_returned(*progress_);
+    batch_->pass_unstored(inherited_, *progress_);
     commits->parts = batch_->parts(*progress_, spec_, counts);
   }
   commits->child = spec_.child;
@@ -357,6 +365,7 @@ void Cursor::finish_batch() {
   limits_.records = std::min(2 * limits_.records, shared_.options.batch.records);
   head_due_ = tail_at_ ? std::nullopt : batch.last_due();
   if (batch.records() > 0) shared_.metrics.finished(batch);
+  inherited_.erase(inherited_.begin(), inherited_.lower_bound(batch.end()));
   std::uint64_t dropped = progress_->advance(batch.end());
   if (dropped == 0) return;
   // Freed records are no loss: the child has them, or was attached after they were gone.

@@ -53,12 +53,16 @@ struct Shared {
 
 class Cursor {
  public:
-  Cursor(Shared& shared, CursorSpec spec, std::shared_ptr<ParentLog> parent);
+  Cursor(Shared& shared, CursorSpec spec, std::shared_ptr<ParentLog> parent, Unstored inherited);
 
   // Copies until stop() is called, or the ownership or the attachment ends. Errors are retried.
   Task<void> run();
   // Makes run() return soon. A batch that is being committed is finished and stored first.
   void stop();
+
+  // Call it after run(). The end of the ownership may have kept the cursor from storing its
+  // position.
+  Unstored take_unstored();
 
   const CursorSpec& spec() const { return spec_; }
   // Returns the parent's high watermark minus the position, once the position is known.
@@ -107,6 +111,7 @@ class Cursor {
   std::optional<Offset> start_;       // empty until it is known
   std::optional<Progress> progress_;  // empty until the start is stored
 
+  Unstored inherited_;        // from the cursor of this node's previous ownership
   bool has_adopted_ = false;  // a later position that another replica had
   // Held from a batch's first commit until the position is stored, or nothing has been copied.
   std::optional<storage::CopyGuard> guard_;

@@ -99,11 +99,14 @@ bool Engine::reconcile(const metastore::State& state) {
       complete = false;
     } else {
       auto parent = parent_log(spec.parent);
-      auto cursor = std::make_shared<Cursor>(shared_, std::move(spec), std::move(parent));
+      Unstored inherited = std::move(unstored_[{id, spec.epoch}]);
+      auto cursor = std::make_shared<Cursor>(shared_, std::move(spec), std::move(parent),
+                                             std::move(inherited));
       cursors_.emplace(std::move(id), cursor);
       shared_.tasks.spawn("fan-out: cursor", run_cursor(std::move(cursor)));
     }
   }
+  if (!removing_) unstored_.clear();
   std::erase_if(parents_, [&](const auto& item) {
     if (wanted.contains(item.first)) return false;
     item.second->retire();
@@ -123,7 +126,9 @@ std::shared_ptr<ParentLog> Engine::parent_log(const OwnedPartition& partition) {
 
 Task<void> Engine::run_cursor(std::shared_ptr<Cursor> cursor) {
   co_await cursor->run();
-  cursors_.erase({cursor->spec().parent.id, cursor->spec().child});
+  const CursorId id{cursor->spec().parent.id, cursor->spec().child};
+  unstored_[{id, cursor->spec().epoch}] = cursor->take_unstored();
+  cursors_.erase(id);
   ++ended_;
 }
 

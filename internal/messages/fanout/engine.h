@@ -55,6 +55,9 @@ class Engine {
   std::map<TopicPartition, std::shared_ptr<ParentLog>> parents_;
   // A cursor stays here until its task has ended, so two never work on one file.
   std::map<CursorId, std::shared_ptr<Cursor>> cursors_;
+  // From the end of a cursor until the next pass, with the epoch of its link. This node may still
+  // own the partition, as it does when a topic gets replicas.
+  std::map<std::pair<CursorId, std::uint64_t>, Unstored> unstored_;
   std::uint64_t ended_ = 0;  // how many cursors have ended
   bool removing_ = false;    // the sweep is removing files, so no cursor may start
   bool stopping_ = false;
