@@ -70,9 +70,10 @@ Task<void> Node::Impl::close_parts() {
   if (disks) co_await disks->stop();
   if (moves) co_await moves->stop();
   if (ingress) {
-    using Knowledge = ingress::Ingress::Knowledge;
+    using Closing = ingress::Ingress::Closing;
     const bool has_level = metastore && metastore->view()->feature_level >= kTrueCountsFeatureLevel;
-    if (auto closed = co_await ingress->close(has_level ? Knowledge::keep : Knowledge::drop);
+    if (auto closed =
+            co_await ingress->close(has_level ? Closing::with_stop_record : Closing::plain);
         !closed) {
       // Operator: Nothing is lost. Check the disk.
       NARAD_LOG_WARN(env.log, "ingress WAL not closed cleanly; the next start checks it",

@@ -857,7 +857,7 @@ Task<Result<void>> Ingress::start() {
   co_return ok();
 }
 
-Task<Result<void>> Ingress::close(Knowledge knowledge) {
+Task<Result<void>> Ingress::close(Closing how) {
   auto self = impl_;
   if (!self->closing) {
     self->closing = true;
@@ -877,15 +877,22 @@ Task<Result<void>> Ingress::close(Knowledge knowledge) {
   auto writer = std::exchange(self->writer, nullptr);
   if (!writer) co_return ok();  // never opened, or closed by another call
   std::optional<StopRecord> record;
-  if (knowledge == Knowledge::keep) record = self->stop_record();
+  if (how == Closing::with_stop_record) record = self->stop_record();
+  const auto recorded = std::make_shared<Result<void>>(ok());
   auto job = [writer, file = self->checkpoint_file, &fs = self->env.fs,
-              directory = self->o.directory, record = std::move(record),
+              directory = self->o.directory, record = std::move(record), recorded,
               last = Checkpoint{self->checkpoint, self->durable_end}]() -> Result<void> {
     NARAD_TRY(writer->close());
-    if (record) (void)store_stop_record(fs, directory, *record);  // it only prevents duplicates
+    if (record) *recorded = store_stop_record(fs, directory, *record);
     return file->store(last);
   };
   Result<void> result = co_await blocking(self->env, "wal close", std::move(job));
+  if (!*recorded) {
+    // Operator: Nothing is lost. Check the disk.
+    NARAD_LOG_WARN(self->env.log,
+                   "cannot record the orderly stop; undispatched messages may be stored twice",
+                   {"error", recorded->error()});
+  }
   if (!result) {
     // Operator: Nothing is lost. Check the disk.
     NARAD_LOG_WARN(self->env.log,

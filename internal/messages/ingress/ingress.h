@@ -123,9 +123,9 @@ class Ingress {
 
   // Stops accepting, finishes the staged records, stores the checkpoint and marks the WAL clean.
   // Stop the dispatcher first. Idempotent.
-  // With `keep`, it also writes the stop record (stop_record.h), which needs feature level 14.
-  enum class Knowledge : std::uint8_t { drop, keep };
-  Task<Result<void>> close(Knowledge knowledge = Knowledge::drop);
+  // The stop record (stop_record.h) needs feature level 14.
+  enum class Closing : std::uint8_t { plain, with_stop_record };
+  Task<Result<void>> close(Closing how = Closing::plain);
 
   Stats stats() const;
   bool is_open() const;  // the WAL was opened (it may be refusing right now)

@@ -48,7 +48,8 @@ Task<http::Response> Departures::serve(std::string node) {
   if (context_.stop != Stop::departed) {
     context_.departing.insert(node);
     tasks_.spawn("replication: departure", forget_later(node));
-    while (tell_owners() && context_.departing.contains(node))
+    tell_owners();
+    while (context_.departing.contains(node) && remind_waiting_owners())
       co_await sleep_for(context_.env, kDepartureLook);
   }
   http::Response response;
@@ -59,16 +60,23 @@ Task<http::Response> Departures::serve(std::string node) {
 Task<void> Departures::forget_later(std::string node) {
   co_await sleep_for(context_.env, planned_patience(context_.options.silence));
   context_.departing.erase(context_.departing.find(node));
-  (void)tell_owners();
+  tell_owners();
 }
 
-bool Departures::tell_owners() {
+void Departures::tell_owners() {
+  for (const auto& open : context_.partitions.open_now()) {
+    if (const auto owner = std::dynamic_pointer_cast<Owner>(open->role))
+      owner->departures_changed();
+  }
+}
+
+bool Departures::remind_waiting_owners() {
   bool awaits = false;
   for (const auto& open : context_.partitions.open_now()) {
     const auto owner = std::dynamic_pointer_cast<Owner>(open->role);
-    if (!owner) continue;
+    if (!owner || !owner->awaits_departure()) continue;
     owner->departures_changed();
-    awaits = awaits || owner->awaits_departure();
+    awaits = true;
   }
   return awaits;
 }

@@ -26,8 +26,9 @@ class Departures {
   Task<http::Response> serve(std::string node);
   // Keeps the node in Context::departing for as long as it may wait for other owners.
   Task<void> forget_later(std::string node);
+  void tell_owners();
   // Returns whether an owner still depends on a departing node.
-  bool tell_owners();
+  bool remind_waiting_owners();
 
   Context& context_;
   peer::Caller& caller_;
