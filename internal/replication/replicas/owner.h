@@ -116,7 +116,8 @@ class Owner final : public storage::ReplicaRole,
   Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
   // Lets copies end and consumers settle their leases, and then holds commits, until
   // resume_serving().
-  Task<void> suspend_serving();
+  using Haste = storage::CopyGate::Haste;
+  Task<void> suspend_serving(Haste haste);
   void resume_serving();
   Task<void> await_hand_over();
   Task<Result<void>> give_to_longer_log(Row row, PartitionReplica successor);

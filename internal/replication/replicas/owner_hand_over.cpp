@@ -28,8 +28,8 @@ Task<void> Owner::hand_over_ended() {
   while (!stopped_ && core_.handing() != Handing::no) co_await progress_.wait();
 }
 
-Task<void> Owner::suspend_serving() {
-  const auto no_copies = co_await context_.partitions.copy_gate().close(id_);
+Task<void> Owner::suspend_serving(Haste haste) {
+  const auto no_copies = co_await context_.partitions.copy_gate().close(id_, haste);
   core_.set_handing(Handing::settling);
   if (!withholds_)
     (void)co_await delivery_->wait_for_leases(Deadline::after(context_.env, kLeaseSettling));
@@ -60,7 +60,7 @@ Task<Result<void>> Owner::give_to_longer_log(Row row, PartitionReplica successor
   const bool suspends = core_.handing() == Handing::no && !context_.metastore.leader().node.empty();
   if (suspends) {
     core_.set_handing(Handing::copying);
-    co_await suspend_serving();
+    co_await suspend_serving(Haste::urgent);
     keep_granted_leases();
   }
   const Result<void> given = co_await context_.hand_over(id_, std::move(row), std::move(successor),
@@ -76,7 +76,7 @@ bool Owner::is_quiet(const Assignment& row) const {
 
 Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {
   Env& env = context_.env;
-  co_await suspend_serving();
+  co_await suspend_serving(leave ? Haste::urgent : Haste::none);
   const Deadline deadline = Deadline::after(env, context_.options.silence);
   // The successor may stop before it has passed the state on, but a slow third replica is no reason
   // to give up.

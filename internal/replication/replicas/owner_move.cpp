@@ -108,7 +108,7 @@ Task<Result<void>> Owner::change_disk(std::string disk) {
     co_return Error(Errc::unavailable, "the partition takes no commits at the moment");
   }
   core_.set_handing(Handing::copying);
-  co_await suspend_serving();
+  co_await suspend_serving(Haste::none);
   const Result<void> switched = co_await switch_to(copy);
   resume_serving();
   co_return switched;

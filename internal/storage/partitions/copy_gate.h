@@ -3,6 +3,8 @@
 // change of owner between the two would repeat the copy. So each holds a guard on its source until
 // the record is stored, and hand-overs, freezes and stops wait for the guards. Runs on the node's
 // loop.
+#include <chrono>
+#include <cstdint>
 #include <map>
 #include <memory>
 
@@ -16,14 +18,18 @@ class CopyGate {
   // Ends when it is destroyed or reset. It may outlive the gate.
   using Hold = std::shared_ptr<const void>;
 
-  // Nobody waits for a guard that is older than `patience`, because its target has failed.
-  CopyGate(Env& env, Nanos patience);
+  // Nobody waits for a guard that is older than this, because its target has failed.
+  static constexpr Nanos kPatience = std::chrono::seconds(10);
+  // A stop or a failure of the node cannot wait that long.
+  enum class Haste : std::uint8_t { none, urgent };
+
+  CopyGate(Env& env, Nanos urgent_patience);
 
   // Returns a guard, or null while the gate is closed for that partition.
   Hold enter(const TopicPartition& id);
   // Refuses new guards while the result exists, and waits for the running ones.
-  Task<Hold> close(TopicPartition id);
-  // The same for all partitions, for good.
+  Task<Hold> close(TopicPartition id, Haste haste);
+  // The same for all partitions, for good. It is urgent.
   Task<void> close_all();
 
  private:
@@ -39,10 +45,10 @@ class CopyGate {
   };
 
   Hold count(Counts& counts, const TopicPartition& id);
-  Task<void> await_guards(TopicPartition id);
+  Task<void> await_guards(TopicPartition id, Nanos patience);
 
   Env& env_;
-  const Nanos patience_;
+  const Nanos urgent_patience_;
   const std::shared_ptr<State> state_;
   bool is_closed_ = false;
 };

@@ -59,13 +59,14 @@ class PlannedWork : public QueueTest {
     return c.on(
         node, c.broker(node).settle(parent.name, parent.incarnation, job.handle, SettleMode::ack));
   }
-  // The copy is committed before `change` begins, and its source learns that 800 ms later.
-  void copy_across(const std::function<void()>& begin_copy, const std::function<void()>& change) {
+  // The copy is committed before `change` begins, and its source learns that after `delay`.
+  void copy_across(const std::function<void()>& begin_copy, const std::function<void()>& change,
+                   Nanos delay = 800ms) {
     script.holds_answers = true;
     begin_copy();
     wait_until([&] { return !script.sizes.empty(); });
     change();
-    c.sim.run_for(800ms);
+    c.sim.run_for(delay);
     script.holds_answers = false;
     wait_until([&] { return owner_of(c, parent) != 2; });
     c.sim.run_for(10s);
@@ -172,14 +173,26 @@ TEST_F(PlannedWork, NodesStopInTurnRightAfterAProduce_NoMirrorKeepsTheMessages) 
 TEST_F(PlannedWork, AHandOverMeetsACopyToAChild_TheChildHasItOnce) {
   replicate();
   const Topic child = create_child("billing");
-  copy_across([&] { produce(1); }, [&] { begin_move(); });
+  copy_across([&] { produce(1); }, [&] { begin_move(); }, 8s);
   EXPECT_EQ(received(child), numbers(0, 1));
 }
 
 TEST_F(PlannedWork, AMoveOfOneCopyMeetsACopyToAChild_TheChildHasItOnce) {
   const Topic child = create_child("billing");
-  copy_across([&] { produce(1); }, [&] { begin_move(); });
+  copy_across([&] { produce(1); }, [&] { begin_move(); }, 8s);
   EXPECT_EQ(received(child), numbers(0, 1));
+}
+
+TEST_F(PlannedWork, AParentGetsReplicasDuringACopy_TheChildHasItOnce) {
+  const Topic child = create_child("billing");
+  script.holds_answers = true;
+  produce(1);
+  wait_until([&] { return !script.sizes.empty(); });
+  replicate();
+  script.holds_answers = false;
+  produce(1);
+  c.sim.run_for(10s);
+  EXPECT_EQ(received(child), numbers(0, 2));
 }
 
 TEST_F(PlannedWork, AStopMeetsADeadLetter_ItIsStoredOnce) {

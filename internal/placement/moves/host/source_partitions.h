@@ -37,7 +37,7 @@ class SourcePartitions final : public moves::SourcePartitions {
   Task<Result<SegmentDigests>> digests(MoveRef move, Offset base) override;
   wire::SourceStatus status(const TopicPartition& partition) override;
   Task<storage::CopyGate::Hold> finish_copies(TopicPartition partition) override {
-    return partitions_.copy_gate().close(std::move(partition));
+    return partitions_.copy_gate().close(std::move(partition), storage::CopyGate::Haste::none);
   }
   Task<void> wait_for_leases(TopicPartition partition, Nanos at_most) override;
   void wake(const TopicPartition& partition) override { partitions_.wake_topic(partition.topic); }
