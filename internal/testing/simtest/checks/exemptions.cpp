@@ -63,6 +63,9 @@ constexpr BreachRule kExemptions[] = {
     {"a repeated copy", "guarantees.md",
      "a redrive, a dead letter or a copy to a child is repeated after a failure", kStoredOnce,
      without_window, kNodeFailure, kReplicaOnPath, copy, 2s},
+    {"a copy to a partition that a stop blocks", "guarantees.md",
+     "can be repeated if its target takes longer than", kStoredOnce, without_window,
+     kOrderlyStop | kStopOfOldCluster, kNeededOnPath, copy, 0s},
     {"a repeated carry", "operate/disks.md", "A crash meanwhile can duplicate them", kStoredOnce,
      without_window, kNodeFailure, kOwner, carry, 0s},
 };
@@ -90,6 +93,7 @@ bool has_struck(const BreachRule& rule, const Incident& fault, const Breach& bre
   const auto has_role = [&](const Moment& moment) {
     unsigned roles = fault.nodes.contains(moment.via) ? kEntrance : 0;
     if (intersect(breach.path, fault.replicated)) roles |= kReplicaOnPath;
+    if (intersect(breach.path, fault.needing)) roles |= kNeededOnPath;
     if (owned_until) roles |= kFormerOwner;
     if (owned_until && moment.span.from - kChangeOfOwner <= *owned_until) roles |= kOwner;
     return (roles & rule.roles) != 0;

@@ -63,6 +63,7 @@ struct Incident {
   // owner.
   std::map<std::pair<std::string, unsigned>, Time> owned_until = {};
   PartitionSet replicated = {};  // by one of those nodes, at any time of the span
+  PartitionSet needing = {};     // those of them that take no commits without that replica
 };
 
 // One broken promise about one message.
@@ -83,7 +84,8 @@ struct BreachRule {
     kOwner = 1,        // until it is replaced
     kFormerOwner = 2,  // until the fault ends
     kReplicaOnPath = 4,
-    kEntrance = 8
+    kEntrance = 8,
+    kNeededOnPath = 16
   };
   enum class Topics : std::uint8_t { all, unordered, without_window };
 

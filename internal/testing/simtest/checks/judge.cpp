@@ -37,6 +37,12 @@ bool Judge::has_failure_in(Span span) const {
   });
 }
 
+bool Judge::has_incident_in(Span span) const {
+  return std::ranges::any_of(incidents, [&](const Incident& fault) {
+    return fault.span.from <= span.to && fault.span.to >= span.from;
+  });
+}
+
 void Judge::meet(const std::string& topic, const std::string& feature) {
   std::set<std::string>& others = met_[topic];
   if (others.contains(feature)) return;

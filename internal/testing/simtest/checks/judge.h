@@ -24,6 +24,8 @@ class Judge {
   bool is_covered(const Breach& breach) const;
   // Whether a node has failed in that span, or shortly before it.
   bool has_failure_in(Span span) const;
+  // Whether any fault or planned stop has overlapped that span.
+  bool has_incident_in(Span span) const;
   const std::string& violation() const { return violation_; }
 
   // Records that a setting, an operation or a fault has acted on a topic with one partition.

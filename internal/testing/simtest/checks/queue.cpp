@@ -254,7 +254,9 @@ void Queue::ran_out(Job& job) {
   const Span ended{job.lease->ends.from, judge_.now()};
   job.note(ended.from, "its lease runs out");
   job.moments.push_back({Moment::Of::lapse, {job.lease->since, ended.to}});
-  job.moments.push_back({Moment::Of::change, job.lease->ends});
+  // An outage postpones the end of a lease.
+  const bool is_postponed = judge_.has_incident_in({job.lease->since, job.lease->ends.to});
+  job.moments.push_back({Moment::Of::change, is_postponed ? ended : job.lease->ends});
   count_failure(job, ended, std::nullopt);
 }
 
@@ -280,11 +282,11 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
       breach.path[queue->name_] = UINT64_MAX;
   }
   breach.moments = job.moments;
-  // A copy that is due during an outage may be made at its end.
+  // A commit that is due during an outage may be made at its end.
   for (const Incident& outage : judge_.incidents) {
     for (Moment& moment : breach.moments) {
-      if (moment.of == Moment::Of::copy && outage.cause != kHarmless &&
-          outage.span.from <= moment.span.to)
+      const bool is_commit = moment.of == Moment::Of::copy || moment.of == Moment::Of::produce;
+      if (is_commit && outage.cause != kHarmless && outage.span.from <= moment.span.to)
         moment.span.to = std::max(moment.span.to, std::min(outage.span.to, judge_.now()));
     }
   }

@@ -68,7 +68,8 @@ void Queue::apply(Job& job, const Settlement& how, const Response& response) {
     job.ending = Ending::acked;
   } else if (how.mode == "extend") {
     job.lease->ends = response.span.plus(how.length.value_or(settings_.visibility));
-    job.lease->was_revived |= has_lapsed;
+    job.lease->was_revived |=
+        has_lapsed || (how.late && judge_.has_failure_in({job.lease->since, judge_.now()}));
     if (has_lapsed) check_leases(job, open(), response);
   } else if (how.mode == "nack" && job.lease->sqs) {  // a visibility of 0, which has no backoff
     if (has_lapsed) job.moments.push_back({Moment::Of::lapse, {job.lease->since, judge_.now()}});

@@ -244,7 +244,10 @@ void Cluster::note_partitions(Incident& incident) {
       const std::string& host = machine(node).host();
       const bool owns = row.owner_node == host || row.target_node == host;
       if (owns) incident.owned_until[{topic.name, log.partition.partition.value()}] = sim.now();
-      if (owns || row.disk_on(host) != nullptr) incident.replicated[topic.name] |= bit;
+      if (!owns && row.disk_on(host) == nullptr) continue;
+      incident.replicated[topic.name] |= bit;
+      if (incident.nodes.size() == 1 && topic.replication_factor <= topic.min_in_sync)
+        incident.needing[topic.name] |= bit;
     }
   });
 }
