@@ -86,9 +86,9 @@ Arguments parse(int argc, char** argv) {
 }
 
 int list_defects(const Arguments& a) {
-  const bool has_own_checks =
-      a.scenario == simtest::kRecoveryScenario || a.scenario == simtest::kFanoutScenario ||
-      a.scenario == simtest::kRetriesScenario || a.scenario == simtest::kReplicationScenario;
+  const bool has_own_checks = std::ranges::any_of(simtest::all_defects(), [&](const auto& info) {
+    return !info.violation.empty() && info.scenario == a.scenario;
+  });
   for (const auto& info : simtest::all_defects()) {
     if (a.scenario == simtest::kMovesScenario && !info.of_moves) continue;
     if (has_own_checks && (info.violation.empty() || info.scenario != a.scenario)) continue;
@@ -113,7 +113,7 @@ sim::RunOptions options_of(const Arguments& a) {
 }
 
 // How plans are drawn from seeds.
-sim::Plan (*plans_of(const Arguments& a))(std::uint64_t) {
+std::function<sim::Plan(std::uint64_t)> plans_of(const Arguments& a) {
   return simtest::find_scenario(a.scenario)->plan_of;
 }
 

@@ -179,6 +179,19 @@ TEST_F(CarryInDoubt, LateAcks_FinishASnoozedJobAndOneThatWasNotCarried) {
   EXPECT_THAT(unsettled(), IsEmpty());
 }
 
+TEST_F(CarryInDoubt, FreeingIsTurnedOffBeforeTheOriginalsGo_ALateAckFindsTheCopy) {
+  accept(parent, 1);
+  c.sim.run_for(1s);
+  const api::LeasedMessage snoozed = take(parent).at(0);
+  ASSERT_TRUE(settle(parent, snoozed, {SettleMode::release, 10min}));
+  ASSERT_NO_FATAL_FAILURE(fail_a_carry());
+  set(parent, &metastore::TopicPatch::keep_acked, 0);
+  commit_the_copies();
+  EXPECT_THAT(unsettled(), ElementsAre(first_copy));
+  EXPECT_TRUE(ack_late(snoozed));
+  EXPECT_THAT(unsettled(), IsEmpty());
+}
+
 TEST_F(CarryInDoubt, OriginalThatBecomesDue_KeepsItsLeaseAndIsDeliveredOnce) {
   remind();
   ASSERT_NO_FATAL_FAILURE(fail_a_carry());

@@ -42,8 +42,8 @@ constexpr BreachRule kExemptions[] = {
      "even if the response never reached the consumer", kOfUnseenLeases, all, kNodeFailure,
      kOwner | kEntrance, unanswered, 0s},
     {"a revocation that a crash ends", "retries.md",
-     "even if the response never reached the consumer", kOfUnseenLeases, all, kCrash | kPowerCut,
-     kEntrance, consume, 2s},
+     "even if the response never reached the consumer", kOfUnseenLeases, all,
+     kCrash | kPowerCut | kDiskErrors, kEntrance, consume, 2s},
     {"a revocation that a stall holds up until a reset", "retries.md",
      "even if the response never reached the consumer", kOfUnseenLeases, all, kReset, kOwner,
      consume, 2s},
@@ -66,6 +66,9 @@ constexpr BreachRule kExemptions[] = {
     {"a copy to a partition that a stop blocks", "guarantees.md",
      "can be repeated if its target takes longer than", kStoredOnce, without_window,
      kOrderlyStop | kStopOfOldCluster, kNeededOnPath, copy, 0s},
+    {"the wrong clock of a single node", "operate/one-copy.md",
+     "it may deliver delayed messages early, and a start with a fast clock shortens running leases",
+     kDelayHolds | kOfLeases, all, kLoneWrongClock, kReplicaOnPath, life, 0s},
     {"a repeated carry", "operate/disks.md", "A crash meanwhile can duplicate them", kStoredOnce,
      without_window, kNodeFailure, kOwner, carry, 0s},
 };
@@ -124,7 +127,8 @@ std::string_view to_string(Promise promise) {
                                          "wrong response",
                                          "wrong counts",
                                          "overtaken",
-                                         "missing from a peek"};
+                                         "missing from a peek",
+                                         "removed early"};
   return kNames[std::countr_zero(static_cast<std::uint32_t>(promise))];
 }
 

@@ -33,6 +33,7 @@ enum Promise : std::uint32_t {
   kTrueCounts = 1U << 15U,
   kOfferedInOrder = 1U << 16U,  // the first deliveries of a key, in any topic
   kPeekIsWhole = 1U << 17U,
+  kKeptForItsTime = 1U << 18U,  // of the retention, of keep_acked_ms or of the window
 };
 // Says how the promise was broken.
 std::string_view to_string(Promise promise);
@@ -44,12 +45,15 @@ enum Cause : std::uint16_t {
   kFullDisk = 1U << 3U,
   kStoreOutage = 1U << 4U,
   kPowerCut = 1U << 5U,  // also one that destroys the disk
-  kHarmless = 1U << 6U,  // a wrong clock or a slow link, which excuse nothing
+  kHarmless = 1U << 6U,  // a wrong clock in a cluster, or a slow link, which excuse nothing
   kStalledDisk = 1U << 7U,
   kReset = 1U << 8U,             // of a machine whose disk stalled, from the start of the stall
   kStopOfOldCluster = 1U << 9U,  // of all nodes, below the present feature level
+  kDiskErrors = 1U << 10U,
+  kLoneWrongClock = 1U << 11U,  // of a single node
 };
-inline constexpr unsigned kNodeFailure = kCrash | kPowerCut | kSilence | kFullDisk | kStalledDisk;
+inline constexpr unsigned kNodeFailure =
+    kCrash | kPowerCut | kSilence | kFullDisk | kStalledDisk | kDiskErrors;
 
 // By topic, with a bit for each partition.
 using PartitionSet = std::map<std::string, std::uint64_t>;

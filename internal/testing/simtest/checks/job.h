@@ -57,6 +57,7 @@ struct Sighting {
   std::string state;       // only in a peek
   std::int64_t count = 0;  // the delivery count, or 0 if the API does not tell it
   Lease lease;             // only in a consume
+  bool has_holder = false, has_reason = false;  // only in a peek
 };
 
 struct Response {
@@ -65,6 +66,15 @@ struct Response {
   int via = 0;          // the node that got the last attempt
   bool unsure = false;  // an attempt may have had an effect that the status does not tell
   std::string text;     // the start of the body
+};
+
+// A replica, and the object store, have given up the first records of a partition.
+struct Removal {
+  Time at{0};
+  Place end;
+  std::int64_t local_from = 0;  // the earlier offsets were only in the store
+  // The ids of the messages whose objects go although their carried copies have yet to be uploaded.
+  std::vector<std::string> unsafe_copies = {};
 };
 
 // A time at which a fault can excuse a broken promise.
@@ -78,7 +88,8 @@ struct Moment {
     consume,     // any consume of its topic
     unanswered,  // one that got no response
     overdue,     // one that took longer than the shortest lease
-    sighting     // the response that shows the broken promise
+    sighting,    // the response that shows the broken promise
+    life         // any time since its produce
   };
   Of of;
   Span span;
@@ -105,10 +116,13 @@ struct Job {
   bool rejected = false;
   Ending ending = Ending::none;
   std::optional<Place> place = {};
+  Time seen_at = Time::max();   // when its place became known
+  bool has_reason = false;      // a worker has given one
   bool changed_unseen = false;  // before its place was known, so a duplicate can pass for it
   bool may_be_carried = false;  // to another offset, because it waits long
+  bool is_removed = false;      // its first record, from a replica
   bool is_salvaged = false;     // so it has not come through a parent
-  bool may_vanish = false;      // its topic is fanout_only
+  bool may_vanish = false;      // its topic is fanout_only, or its retention is about to end
   std::vector<Moment> moments;
   std::vector<std::string> story;
 

@@ -1,6 +1,7 @@
 #include "internal/testing/simtest/checks/last_checks.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "internal/core/model/names.h"
 #include "internal/offline/fsck/check.h"
@@ -17,15 +18,54 @@ namespace {
 constexpr std::uint64_t kIdleBytesMax = 512U << 10U;
 // The doctor reports these for the topics that the clients have chosen.
 constexpr std::string_view kFindingsOfTopics[] = {"one_copy", "topic_full", "new_dead_letters",
-                                                  "topic_paused"};
+                                                  "topic_paused", "messages_expired"};
 // And these for some minutes after a stop or a fault.
 constexpr std::string_view kFindingsOfFaults[] = {"slow_node",       "server_errors",
                                                   "leader_unstable", "disk_growth",
                                                   "dispatch_behind", "store_failing"};
 
-std::string why_not_freed(Cluster& cluster, const Queue& queue) {
+// Returns why finished work has not left the topic.
+Task<std::string> why_not_freed(Cluster& cluster, Client& client, Queue& queue) {
   const Settings& settings = queue.settings();
-  if (!settings.keep_acked || *settings.keep_acked > 5s || settings.window > 30s) return {};
+  if (settings.window > 30s) co_return "";
+  if (settings.keep_acked && *settings.keep_acked <= 5s)
+    co_return why_it_keeps_space(cluster, queue);
+  if (settings.retention == kLong || settings.keep_acked.value_or(0s) > settings.retention)
+    co_return "";
+  const std::vector<Job*> jobs = queue.all();
+  for (const Job* job : jobs | std::views::reverse) {
+    if (!job->place) continue;
+    const std::string target =
+        cat("/v1/topics/", queue.name(), "/consume?partition=", job->place->partition,
+            "&offset=", job->place->offset);
+    const Reply reply = co_await client.insist({"GET", target});
+    co_return reply.status == 200 ? cat(target, " has not expired: ", settings.text) : "";
+  }
+  co_return "";
+}
+
+Task<std::string> why_not_idle(Cluster& cluster, Client& client,
+                               const std::vector<Queue*>& queues) {
+  const Reply moves = co_await client.insist({"GET", "/v1/cluster/moves?detail=1"});
+  if (!moves.body["moves"].items().empty()) co_return "a move does not end: " + moves.bytes;
+  for (Queue* queue : queues) {
+    if (std::string why = co_await why_not_freed(cluster, client, *queue); !why.empty())
+      co_return why;
+  }
+  const Reply doctor = co_await client.insist({"GET", "/v1/cluster/findings"});
+  for (const Json& finding : doctor.body["findings"].items()) {
+    const std::string check = finding["check"].text();
+    if (std::ranges::count(kFindingsOfTopics, check) == 0 &&
+        (cluster.judge.incidents.empty() || std::ranges::count(kFindingsOfFaults, check) == 0))
+      co_return "the doctor reports " + finding.raw();
+  }
+  co_return "";
+}
+
+}  // namespace
+
+std::string why_it_keeps_space(Cluster& cluster, const Queue& queue) {
+  const Settings& settings = queue.settings();
   for (const int node : cluster.joined()) {
     for (const std::string& disk : cluster.disks()) {
       for (std::uint32_t partition = 0; partition < settings.partitions; ++partition) {
@@ -40,26 +80,7 @@ std::string why_not_freed(Cluster& cluster, const Queue& queue) {
   return {};
 }
 
-Task<std::string> why_not_idle(Cluster& cluster, Client& client,
-                               const std::vector<const Queue*>& queues) {
-  const Reply moves = co_await client.insist({"GET", "/v1/cluster/moves?detail=1"});
-  if (!moves.body["moves"].items().empty()) co_return "a move does not end: " + moves.bytes;
-  for (const Queue* queue : queues) {
-    if (std::string why = why_not_freed(cluster, *queue); !why.empty()) co_return why;
-  }
-  const Reply doctor = co_await client.insist({"GET", "/v1/cluster/findings"});
-  for (const Json& finding : doctor.body["findings"].items()) {
-    const std::string check = finding["check"].text();
-    if (std::ranges::count(kFindingsOfTopics, check) == 0 &&
-        (cluster.judge.incidents.empty() || std::ranges::count(kFindingsOfFaults, check) == 0))
-      co_return "the doctor reports " + finding.raw();
-  }
-  co_return "";
-}
-
-}  // namespace
-
-Task<void> check_idle_cluster(Cluster& cluster, Client& client, std::vector<const Queue*> queues) {
+Task<void> check_idle_cluster(Cluster& cluster, Client& client, std::vector<Queue*> queues) {
   // After an abort, the leader leaves a partition alone for five minutes.
   for (Patience patience(cluster, 7min);;) {
     const std::string why = co_await why_not_idle(cluster, client, queues);
@@ -87,7 +108,10 @@ void check_stopped_disks(Cluster& cluster) {
   fsck::Report report;
   fsck::check_targets(targets, report, {});
   for (const fsck::Finding& finding : report.findings()) {
-    if (finding.kind != fsck::Kind::note)
+    const bool has_rotted = std::ranges::any_of(cluster.rotted, [&](const std::string& directory) {
+      return finding.where.find(directory + "/consumer.") != std::string::npos;
+    });
+    if (finding.kind != fsck::Kind::note && !has_rotted)
       cluster.judge.fail(
           cat("fsck reports ", to_string(finding.code), ": ", finding.where, ' ', finding.what));
   }

@@ -125,11 +125,6 @@ class Oracle {
   // Returns true if the deletion of any incarnation of the topic was requested.
   bool ever_deleted(const std::string& topic) const;
 
-  // ---- dead letters; RetryOracle checks them
-  // The message is in a dead-letter topic, so it need not be delivered from its own topic.
-  void dead_lettered(std::uint64_t id) { messages_.at(id).delivered = true; }
-  bool was_accepted(std::uint64_t id) const { return messages_.at(id).state == State::accepted; }
-
   // ---- progress during a fault, for consumers that ack every message at once
   struct Progress {
     std::string topic;

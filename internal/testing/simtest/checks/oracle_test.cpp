@@ -2,8 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "internal/testing/simtest/features/fanout_oracle.h"
-#include "internal/testing/simtest/features/retry_oracle.h"
+#include "internal/testing/simtest/checks/fanout_oracle.h"
 
 namespace narad::simtest {
 namespace {
@@ -269,101 +268,6 @@ TEST_F(OracleOfOneLink, CommittedRecordDisappears_IsAViolation) {
   EXPECT_TRUE(reports("but offset 0 was committed"));
   commit(0);
   EXPECT_TRUE(reports("was committed as message 1 and is now 2"));
-}
-
-// One accepted message in a topic that allows two deliveries.
-class OracleOfRetries : public OracleOfOneLog {
- protected:
-  OracleOfRetries() {
-    record = accept(0);
-    record.key = RetryOracle::key_of(1);
-    retries.sent(1, "orders");
-  }
-  void deliver(std::uint32_t count, std::optional<std::uint64_t> tenure = 1) {
-    const std::uint64_t call = retries.consume_began("orders");
-    retries.delivered(log, record, count, tenure);
-    retries.consume_ended(call, true);
-  }
-  void dead_letter() {
-    retries.dead_letters_read({{"dead", PartitionId(0)}, Incarnation(2)}, {record});
-  }
-  // Returns all violations, after the final check.
-  std::string verdict() {
-    retries.check_read_back();
-    std::string all;
-    for (const std::string& violation : oracle.violations()) all += violation + ";";
-    return all;
-  }
-
-  RetryOracle retries{oracle, 2};
-  StoredRecord record;
-};
-
-TEST_F(OracleOfRetries, CountAboveTheDeliveriesOrTheLimit_IsAViolation) {
-  deliver(2);
-  deliver(1);
-  deliver(3);
-  dead_letter();
-  EXPECT_EQ(verdict(),
-            "message 1 at orders/0 offset 0 has delivery count 2, but had at most 1 deliveries;"
-            "message 1 at orders/0 offset 0 has delivery count 3, and the limit is 2;");
-}
-
-TEST_F(OracleOfRetries, LostResponse_MayHaveBeenADelivery) {
-  retries.consume_ended(retries.consume_began("orders"), false);
-  deliver(2);
-  dead_letter();
-  EXPECT_EQ(verdict(), "");
-}
-
-TEST_F(OracleOfRetries, RepeatedCount_NeedsACrash) {
-  deliver(1);
-  deliver(1);
-  retries.failed(log, record.offset, 1, 1);
-  deliver(1);
-  retries.crashed();
-  deliver(1);
-  retries.ack_sent(1);
-  EXPECT_EQ(verdict(),
-            "message 1 at orders/0 offset 0 has delivery count 1 for the second time, without a "
-            "crash;");
-}
-
-TEST_F(OracleOfRetries, RepeatedCountUnderAnotherOrAnUnknownOwner_IsAllowed) {
-  deliver(1);
-  retries.failed(log, record.offset, 1, 1);
-  deliver(1, std::nullopt);
-  deliver(1, 2);
-  retries.ack_sent(1);
-  EXPECT_EQ(verdict(), "");
-}
-
-TEST_F(OracleOfRetries, ConsumedDeadLetter_MayBeMissingOnlyIfItsOwnLogIsContested) {
-  const LogName own{{"dead", PartitionId(0)}, Incarnation(2)};
-  const LogName other{{"dead", PartitionId(1)}, Incarnation(2)};
-  retries.dead_letter_delivered(own, 1);
-  retries.dead_letters_read(own, {});
-  retries.dead_letters_read(other, {});
-  oracle.promoted(other, Offset(0));
-  const std::string violations = verdict();
-  EXPECT_EQ(violations, "message 1 of orders is neither acked nor dead-lettered;");
-  oracle.promoted(own, Offset(0));
-  EXPECT_EQ(verdict(), violations) << "no further one";
-}
-
-TEST_F(OracleOfRetries, DeadLetterBeforeTheLimit_IsAViolation) {
-  deliver(1);
-  dead_letter();
-  EXPECT_EQ(verdict(), "message 1 was dead-lettered after at most 1 of 2 deliveries;");
-}
-
-TEST_F(OracleOfRetries, MessageWhoseOnlyAckWasRefused_MustBeADeadLetter) {
-  retries.ack_sent(1);
-  retries.ack_refused(1);
-  retries.reported_as_acked(1);
-  EXPECT_EQ(verdict(),
-            "message 1 is reported as acked, but no consumer acked it;"
-            "message 1 of orders is neither acked nor dead-lettered;");
 }
 
 }  // namespace

@@ -10,6 +10,9 @@ namespace narad::simtest::swarm {
 
 using namespace std::chrono_literals;
 
+// On a healthy cluster, also behind a deep backlog.
+constexpr Time kOnItsWayMax = 5s;
+
 Queue::Queue(Judge& judge, std::string name, Settings settings)
     : judge_(judge), name_(std::move(name)) {
   changed(std::move(settings));
@@ -18,6 +21,10 @@ Queue::Queue(Judge& judge, std::string name, Settings settings)
 void Queue::changed(Settings settings) {
   settings_ = std::move(settings);
   has_freed_ |= settings_.keep_acked && (*settings_.keep_acked < kLong || settings_.bytes_max > 0);
+  least_retention_ = std::min(least_retention_, settings_.retention);
+  least_kept_ = std::min(least_kept_, settings_.keep_acked.value_or(kLong));
+  least_window_ = std::min(least_window_, settings_.window);
+  has_had_size_limit_ |= settings_.bytes_max > 0;
   turns_.clear();
   changed_at_ = judge_.now();
   for (Job* job : open()) job->may_vanish |= settings_.fanout_only && child_ != nullptr;
@@ -51,9 +58,20 @@ void Queue::detached() { child_ = nullptr; }
 
 // ---- states ------------------------------------------------------------------------------------
 
+// A message may also expire in the parent before its copy, or as a dead letter before it is seen.
+// In its last seconds, it takes no further delay.
+bool Queue::is_expiring(const Job& job) const {
+  Time retention = least_retention_;
+  if (parent_ != nullptr && !job.place) retention = std::min(retention, parent_->least_retention_);
+  if (dead_letters_ != nullptr && dead_letters_->least_retention_ < retention && may_die(job))
+    retention = dead_letters_->least_retention_;
+  return judge_.now() >= job.born + retention - 10s;
+}
+
 std::vector<Job*> Queue::all() {
   std::vector<Job*> jobs;
   for (auto& [number, job] : jobs_) {
+    job.may_vanish |= is_expiring(job);
     if (!is_stray(number)) jobs.push_back(&job);
   }
   return jobs;
@@ -62,7 +80,9 @@ std::vector<Job*> Queue::all() {
 std::vector<Job*> Queue::open() {
   std::vector<Job*> jobs;
   for (auto& [number, job] : jobs_) {
-    if (job.ending == Ending::none && !is_stray(number)) jobs.push_back(&job);
+    if (job.ending != Ending::none || is_stray(number)) continue;
+    job.may_vanish |= is_expiring(job);
+    jobs.push_back(&job);
   }
   return jobs;
 }
@@ -113,8 +133,9 @@ bool Queue::is_long_finished(const Job& job) const {
 bool Queue::may_be_freed(const Job& job) const {
   const bool lacked_space = std::ranges::count(judge_.incidents, kFullDisk, &Incident::cause) > 0;
   const bool was_redriven = std::ranges::count(job.moments, Moment::Of::copy, &Moment::of) > 0;
-  return (has_freed_ || lacked_space) &&
-         (job.ending != Ending::none || job.may_be_carried || was_redriven || !is_steady(job));
+  return is_expiring(job) ||
+         ((has_freed_ || lacked_space) &&
+          (job.ending != Ending::none || job.may_be_carried || was_redriven || !is_steady(job)));
 }
 
 // A log is freed from its start, so all that follows the oldest needed message may count.
@@ -229,6 +250,7 @@ void Queue::copy_to_child(const Job& original, Span committed) {
 void Queue::record(Job& job, const std::string& request, const Response& response) {
   job.moments.push_back({Moment::Of::change, response.span, response.via});
   job.changed_unseen |= !job.place;
+  job.may_vanish |= is_expiring(job);
   job.note(response.span.from,
            cat(request, " gets ", response.status, " from n", response.via, " at ",
                show(response.span.to), response.unsure ? ", after a repeat" : ""));
@@ -282,14 +304,17 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
       breach.path[queue->name_] = UINT64_MAX;
   }
   breach.moments = job.moments;
-  // A commit that is due during an outage may be made at its end.
-  for (const Incident& outage : judge_.incidents) {
-    for (Moment& moment : breach.moments) {
-      const bool is_commit = moment.of == Moment::Of::copy || moment.of == Moment::Of::produce;
-      if (is_commit && outage.cause != kHarmless && outage.span.from <= moment.span.to)
-        moment.span.to = std::max(moment.span.to, std::min(outage.span.to, judge_.now()));
+  // A message is on its way until it is seen, and the rest of its batch until an outage has ended.
+  for (Moment& moment : breach.moments) {
+    if (moment.of != Moment::Of::copy && moment.of != Moment::Of::produce) continue;
+    Time& end = moment.span.to;
+    end = std::max(end, std::min(job.seen_at, end + kOnItsWayMax));
+    for (const Incident& outage : judge_.incidents) {
+      if (outage.cause != kHarmless && outage.span.from <= end)
+        end = std::max(end, std::min(outage.span.to, judge_.now()));
     }
   }
+  breach.moments.push_back({Moment::Of::life, {job.born, judge_.now()}});
   breach.moments.push_back({Moment::Of::sighting, {judge_.now(), judge_.now()}});
   if (job.may_be_carried) breach.moments.push_back({Moment::Of::carry, {job.born, judge_.now()}});
   if (job.lease && !job.is_held(judge_.now()))
@@ -302,6 +327,10 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
 
 void Queue::broken(const Breach& breach, Job& job, const std::string& text) {
   if (is_stray(job.content.number)) return;
+  constexpr unsigned kOfPresence =
+      kNotLost | kLeaseHolds | kNoUnknownLease | kProgress | kTrueResponse;
+  if ((breach.promise & kOfPresence) != 0 && is_expiring(job))
+    return lose_track(job.content.number, false);
   std::string report = cat("message ", job.content.number, " of ", name_, " with the key \"",
                            job.content.key, "\" and the id ", job.content.id, ": ", text);
   if (job.place) report += cat("\n  at ", job.place->partition, ':', job.place->offset);

@@ -28,6 +28,7 @@ struct Settings {
   Time backoff{0}, backoff_max{0};
   double backoff_multiplier = 1;
   Time visibility{0}, window{0}, child_delay{0};
+  Time retention = kLong;  // at most that
   std::optional<Time> keep_acked;
   bool ordered = false, fair = false, paused = false, fanout_only = false;
   std::string text;  // for reports
@@ -82,7 +83,7 @@ class Queue {
   void rescheduled(Job& job, Time delay, bool force, const Response& response);
   void purged(const Response& response);
   // The client will remove the message on sight.
-  void give_up(const Job& job) { lose_track(job.content.number, false); }
+  void give_up(std::size_t number) { lose_track(number, false); }
   // `left` lists this topic after the redrive, which may say that it has taken all that it could.
   // Returns how many messages must have moved.
   std::int64_t redriven(const std::vector<std::size_t>& chosen, bool is_whole,
@@ -94,6 +95,10 @@ class Queue {
                                    std::vector<Difference>& differences);
   // Call it after compare() for a topic and its dead letters. Appends the strays that neither has.
   void find_lost_strays(std::vector<Difference>& differences);
+  // Compares a peek that has overlapped the client's requests. Call it after those have ended.
+  void compare_concurrent(const std::set<std::size_t>& listed, Span span);
+  // Checks that the records may go. Call it between two requests.
+  void removed(const Removal& removal);
   // Returns how the counts differ, or an empty string. With a key, they count only its messages.
   std::string compare(const Counts& counts, Span span, const std::string* key = nullptr);
   void broken(const Difference& difference);
@@ -141,7 +146,11 @@ class Queue {
 
   bool is_decided(const Difference& difference, Span span) const;
   void compare_failures(Job& job, std::int64_t failures);
+  void compare_notes(Job& job, const Sighting& seen, Span span);
 
+  bool is_expiring(const Job& job) const;
+  Time kept_for(const Job& job, const Removal& removal) const;
+  void note_held_lease(const Job& job);
   void record(Job& job, const std::string& request, const Response& response);
   void end_lease(Job& job, Span due);
   void count_failure(Job& job, Span at, std::optional<Time> delay);
@@ -160,6 +169,9 @@ class Queue {
   const std::string name_;
   Settings settings_;
   bool has_freed_ = false;  // its settings have allowed that within a run
+  // The least times for which its settings have ever kept a message.
+  Time least_retention_ = kLong, least_kept_ = kLong, least_window_ = kLong;
+  bool has_had_size_limit_ = false;
   Queue *dead_letters_ = nullptr, *source_ = nullptr, *child_ = nullptr, *parent_ = nullptr;
   std::map<std::size_t, Job> jobs_;  // by number
   std::vector<Job> originals_;       // as they were accepted

@@ -41,6 +41,7 @@ void Queue::maybe_accepted(const Content& content) {
 
 void Queue::settled(Job& job, const Settlement& how, const Response& response) {
   record(job, describe(how), response);
+  job.has_reason |= !job.lease->sqs && (how.mode == "nack" || how.mode == "reject");
   const bool has_lapsed = !job.is_held(response.span.to), is_ack = how.mode == "ack";
   // SQS confirms the delete of a message that has become a dead letter.
   const bool is_unknown =
@@ -52,6 +53,7 @@ void Queue::settled(Job& job, const Settlement& how, const Response& response) {
   } else if (is_unknown) {
     lose_track(job.content.number, !is_ack && !job.may_vanish);
   } else if (response.status == 204 || response.unsure) {
+    if (response.status == 204 && !how.late) note_held_lease(job);
     apply(job, how, response);
   } else if (!has_lapsed) {
     broken(kLeaseHolds, job, response.text);
@@ -59,6 +61,18 @@ void Queue::settled(Job& job, const Settlement& how, const Response& response) {
     broken(kLeaseHolds, job, "a late ack is refused: " + response.text);
   } else {
     ran_out(job);
+  }
+}
+
+void Queue::note_held_lease(const Job& job) {
+  const std::pair partition(name_, static_cast<unsigned>(job.place->partition));
+  for (const Incident& fault : judge_.incidents) {
+    if (fault.span.from < job.lease->since || !fault.owned_until.contains(partition) ||
+        fault.cause == kHarmless)
+      continue;
+    judge_.reach.hit(cat(settings_.ordered ? "seen: an ordered lease" : "seen: a lease",
+                         " that outlasts ",
+                         (fault.cause & kNodeFailure) != 0 ? "a failure" : "a stop"));
   }
 }
 
@@ -139,6 +153,8 @@ std::int64_t Queue::redriven(const std::vector<std::size_t>& chosen, bool is_who
     } else if (stayed.contains(number)) {
       if (is_whole && is_chosen && allowed == kReady && !settings_.ordered)
         broken(kProgress, *job, "a redrive has left it behind");
+    } else if (job->may_vanish) {
+      lose_track(number, false);
     } else if (!is_chosen || (allowed & kReady) == 0) {
       broken(!is_chosen   ? kNotLost
              : job->lease ? kLeaseHolds

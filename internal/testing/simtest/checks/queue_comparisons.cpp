@@ -18,6 +18,7 @@ std::vector<std::string> Queue::compare(const std::vector<Sighting>& listed, Spa
       if (job->lease && !job->is_held(span.to) && seen.state != "leased") ran_out(*job);
       if (!job->lease && seen.state != "leased" && !judge_.has_failure_in(span))
         compare_failures(*job, seen.count);
+      compare_notes(*job, seen, span);
       continue;
     }
     const Promise promise = job->ending == Ending::removed ? kRemovalHolds : kSettlementHolds;
@@ -44,6 +45,27 @@ void Queue::compare_failures(Job& job, std::int64_t failures) {
                   cat("it is listed with ", failures, " failures"));
   }
   job.failures_min = job.failures_max = failures;
+}
+
+// A peek names the holder of a lease, and no reason that nobody has given.
+void Queue::compare_notes(Job& job, const Sighting& seen, Span span) {
+  if (seen.has_reason && !job.has_reason) broken(kTrueResponse, job, "it is listed with a reason");
+  if (seen.state == "leased" && job.is_held(span.to) && !job.lease->was_revived && !seen.has_holder)
+    broken(kLeaseHolds, job, "it is listed without its holder");
+  judge_.reach.hit("seen: a reason", seen.has_reason ? 1 : 0);
+  judge_.reach.hit("seen: a holder", seen.has_holder ? 1 : 0);
+}
+
+// A message that was stored before the peek, and is still there, was there all the time.
+void Queue::compare_concurrent(const std::set<std::size_t>& listed, Span span) {
+  for (Job* job : open()) {
+    if (job->seen_at >= span.from || !is_steady(*job) || job->may_be_carried ||
+        listed.contains(job->content.number))
+      continue;
+    Breach breach = breach_of(kPeekIsWhole, *job);
+    breach.moments.push_back({Moment::Of::sighting, span});
+    broken(breach, *job, cat("the peek began at ", show(span.from)));
+  }
 }
 
 // `state` is empty if the message is not listed.
@@ -91,6 +113,9 @@ bool Queue::is_decided(const Difference& difference, Span span) const {
 }
 
 void Queue::find_lost_strays(std::vector<Difference>& differences) {
+  for (const Queue* queue : {this, parent_, source_, dead_letters_}) {
+    if (queue != nullptr && queue->least_retention_ < kLong) return;
+  }
   for (const auto& [number, owed] : strays_->owed) {
     if (owed) differences.push_back({this, number, kNotLost, {}});
   }

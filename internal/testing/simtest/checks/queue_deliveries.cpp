@@ -72,6 +72,7 @@ Job* Queue::identify(const Sighting& seen, Span span) {
     judge_.reach.hit("seen: a carried message");
   }
   job->place = seen.place;
+  job->seen_at = std::min(job->seen_at, span.to);
   return job;
 }
 
@@ -124,6 +125,10 @@ std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Re
       ++strays_->doubts;
       continue;
     }
+    if (!job->due_is_delay && job->due.from > job->old_lease.value_or(Lease()).since + 1s)
+      judge_.reach.hit("seen: a delivery after a wait");
+    if (job->content.delay > 0s) judge_.reach.hit("seen: a delayed delivery");
+    if (settings_.ordered && !is_first_of_key) judge_.reach.hit("seen: a batch of one key");
     if (job->is_untouched()) first_times.push_back(job);
     if (seen.count > 0) {  // the count confirms all earlier changes
       job->failures_min = job->failures_max = seen.count - 1;

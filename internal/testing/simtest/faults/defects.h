@@ -80,12 +80,12 @@ bool runs_fsck(Defect defect);
 std::unique_ptr<FileSystem> plant(Defect defect, FileSystem& inner);
 // Returns the move hooks that plant the defect (defects_moves.cpp).
 moves::host::MoveHooks move_hooks(Defect defect);
-// Returns the fan-out hooks that plant the defect (defects_fanout.cpp).
+// Returns the fan-out hooks that plant the defect (defects_copies.cpp).
 fanout::Hooks fanout_hooks(Defect defect);
 // Returns a commit target that wraps `inner` and has the defect, or null if the defect is of
 // another kind. `inner` must outlive it.
 std::unique_ptr<dispatch::CommitTarget> plant(Defect defect, dispatch::CommitTarget& inner);
-// Likewise for the commits to dead-letter topics (retries.cpp).
+// Likewise for the commits to dead-letter topics (defects_copies.cpp).
 std::unique_ptr<dispatch::CommitTarget> plant_in_dead_letters(Defect defect,
                                                               dispatch::CommitTarget& inner);
 

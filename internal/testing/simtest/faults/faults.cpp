@@ -1,12 +1,11 @@
 // Applies a plan's faults to the machines and the network.
 #include <algorithm>
 
+#include "internal/testing/simtest/checks/fanout_watch.h"
 #include "internal/testing/simtest/checks/replica_watch.h"
 #include "internal/testing/simtest/checks/store_watch.h"
 #include "internal/testing/simtest/faults/disks.h"
 #include "internal/testing/simtest/faults/padding.h"
-#include "internal/testing/simtest/features/fanout_watch.h"
-#include "internal/testing/simtest/features/retry_oracle.h"
 #include "internal/testing/simtest/world/parts.h"
 #include "pkg/base/assert.h"
 
@@ -35,7 +34,6 @@ void World::went_down(int node) {
   if (replicas_) replicas_->check_all();
   if (std::string why = check_padding(machine.disk(), reach_); !why.empty())
     oracle_.violation(cat(machine.host(), ": ", why));
-  if (stopped_cleanly_.erase(node) == 0 && retries_) retries_->crashed();
   if (const auto& exit = machine.last_exit(); exit && exit->code == kExitSyncFailed) {
     reach_.hit("exit after a failed sync");
   }
@@ -57,9 +55,6 @@ void World::apply(const sim::Fault& fault) {
   auto& faults = machine.disk().faults;
   reach_.hit("fault: " + fault.kind);
   if (store_ && store_->apply(fault)) return;
-  const bool fails_calls = fault.kind.starts_with("eio_") || fault.kind == "disk_full" ||
-                           fault.kind == "partition_refuses";
-  if (fails_calls && retries_) retries_->disks_fail();
   if (fault.kind == "power_cut") {
     machine.kill(sim::Machine::Kill::power_cut);
   } else if (fault.kind == "kill9") {

@@ -12,30 +12,29 @@ namespace narad::simtest::swarm {
 using namespace std::chrono_literals;
 using Kill = sim::Machine::Kill;
 
-constexpr const char* kBallastPath = "/ballast";
-// The pause after a full disk, in which a node can refill its reserve.
-constexpr Time kRefillTime = 5s;
-
 std::span<const Operator::Action> Operator::actions() {
   static constexpr Action kActions[] = {
-      {"restart", true, false, true, &Operator::restart},
-      {"restart_all", true, true, false, &Operator::restart_all},
-      {"join", true, true, false, &Operator::join},
-      {"leave", true, true, false, &Operator::leave},
-      {"kill", false, false, true, &Operator::kill},
-      {"cut_power", false, false, true, &Operator::cut_power},
-      {"cut_all_power", false, true, false, &Operator::cut_all_power},
-      {"pause", false, false, true, &Operator::pause},
-      {"isolate", false, true, true, &Operator::isolate},
-      {"break_link", false, true, true, &Operator::break_link},
-      {"reset_connections", false, true, false, &Operator::reset_connections},
-      {"stall_disk", false, false, true, &Operator::stall_disk},
-      {"fill_disk", false, false, true, &Operator::fill_disk},
-      {"fill_all_disks", false, true, true, &Operator::fill_all_disks},
-      {"lose_disk", false, true, false, &Operator::lose_disk},
-      {"wrong_clock", false, true, true, &Operator::wrong_clock},
-      {"slow_link", false, true, true, &Operator::slow_link},
-      {"break_store", false, false, false, &Operator::break_store},
+      {"restart", true, false, 2, 1, &Operator::restart},
+      {"restart_all", true, true, 1, 0, &Operator::restart_all},
+      {"join", true, true, 1, 0, &Operator::join},
+      {"leave", true, true, 1, 0, &Operator::leave},
+      {"kill", false, false, 3, 1, &Operator::kill},
+      {"cut_power", false, false, 1, 1, &Operator::cut_power},
+      {"cut_all_power", false, true, 1, 0, &Operator::cut_all_power},
+      {"pause", false, false, 1, 1, &Operator::pause},
+      {"isolate", false, true, 1, 1, &Operator::isolate},
+      {"break_link", false, true, 1, 1, &Operator::break_link},
+      {"reset_connections", false, true, 1, 0, &Operator::reset_connections},
+      {"stall_disk", false, false, 3, 4, &Operator::stall_disk},
+      {"fill_disk", false, false, 1, 2, &Operator::fill_disk},
+      {"fill_all_disks", false, true, 1, 6, &Operator::fill_all_disks},
+      {"lose_disk", false, true, 1, 0, &Operator::lose_disk},
+      {"rot_consumer_state", false, true, 1, 0, &Operator::rot_consumer_state},
+      {"tear_leases", false, true, 1, 0, &Operator::tear_leases},
+      {"disk_errors", false, false, 2, 0, &Operator::disk_errors},
+      {"wrong_clock", false, false, 1, 1, &Operator::wrong_clock},
+      {"slow_link", false, true, 1, 1, &Operator::slow_link},
+      {"break_store", false, false, 1, 0, &Operator::break_store},
   };
   return kActions;
 }
@@ -82,6 +81,7 @@ Task<void> Operator::follow_plan() {
     if (action->is_planned) co_await await_in_sync();
     co_await carry_out(*action, line);
   }
+  cluster_.has_faults_to_come = false;
 }
 
 Task<void> Operator::make_fault_last(std::function<bool()> is_over) {
@@ -290,130 +290,46 @@ Task<void> Operator::reset_connections() {
   }
 }
 
-// The calls that hang return after some seconds, or never, so that the machine must be reset.
-Task<void> Operator::stall_disk() {
-  begin(kStalledDisk, {node_});
-  sim::Machine& machine = cluster_.machine(node_);
-  const Time began = cluster_.sim.now();
-  if (!is_over_ && random_.below(2) == 0) {
-    const Time end = began + 1s * random_.range(2, 15);
-    // The latencies of a job's calls add up, so only the first call of each instant gets one.
-    machine.disk().set_watch([&, last = Time(0)](sim::FsCall call, const std::string&) mutable {
-      if (call != sim::FsCall::sync && call != sim::FsCall::sync_dir) return;
-      const Time now = cluster_.sim.now();
-      machine.disk().faults.sync_latency = std::exchange(last, now) != now ? end - now : Time(0);
-    });
-    co_await client_.wait(end - began);
-    machine.disk().set_watch({});
-    machine.disk().faults.sync_latency = Time(0);
-    co_return co_await client_.wait(2s);
-  }
-  machine.disk().faults.sync_latency = kLong;
-  co_await let_last();
-  machine.disk().faults.sync_latency = Time(0);
-  // This names the partitions that have not failed over.
-  const std::size_t stall = cluster_.begin_incident(kReset, {node_});
-  cluster_.end_incident(stall);
-  cluster_.judge.incidents[stall].span.from = began;
-  const std::size_t reset = cluster_.begin_incident(kPowerCut, {node_});
-  machine.kill_soon(Kill::power_cut);
-  cluster_.start(node_, 1s);
-  co_await client_.wait(1s);
-  const std::vector<int> nodes{node_};
-  co_await await_ready(nodes);
-  cluster_.end_incident(reset);
-}
-
-// The node, or all of them, restart while the disks are full. One may stay down until they are not.
-Task<void> Operator::restart_while_full(const std::vector<int>& nodes) {
-  co_await client_.wait(1ms * random_.below(6'000));
-  const std::vector<int> restarted = random_.below(2) == 0 ? nodes : std::vector{node_};
+// In half of the cases, the node or all nodes restart just before, during or after the step.
+Task<void> Operator::step_clock(Time by) {
+  const auto step = [this, by] { cluster_.machine(node_).clock().step_wall(by); };
+  if (random_.below(2) == 0) co_return step();
+  co_await await_in_sync();
+  const std::vector<int> nodes = random_.below(4) == 0 ? cluster_.joined() : std::vector{node_};
+  const std::uint64_t when = random_.below(3);
+  if (when == 0) step();
+  co_await client_.wait(1ms * random_.below(2U << random_.below(12)));
   const bool crashes = random_.below(2) == 0;
-  if (!crashes) co_await stop(restarted);
-  const std::size_t down = cluster_.begin_incident(crashes ? kCrash : kOrderlyStop,
-                                                   {restarted.begin(), restarted.end()});
-  for (const int node : crashes ? restarted : std::vector<int>())
-    cluster_.machine(node).kill_soon(Kill::process_exit);
-  const bool stays_down =
-      cluster_.all_disks_stay_full && restarted.size() == 1 && random_.below(2) == 0;
-  cluster_.a_full_node_is_down = stays_down;
-  if (!stays_down) {
-    for (const int node : restarted) cluster_.start(node, 1s);
-  }
-  co_await client_.wait(2s);
+  const bool is_old = nodes.size() > 1 && cluster_.newest()->feature_level < kSupportedFeatureLevel;
+  const std::size_t down = cluster_.begin_incident(crashes  ? kPowerCut
+                                                   : is_old ? kStopOfOldCluster
+                                                            : kOrderlyStop,
+                                                   {nodes.begin(), nodes.end()});
+  if (!crashes) co_await stop(nodes);
+  for (const int node : crashes ? nodes : std::vector<int>())
+    cluster_.machine(node).kill_soon(Kill::power_cut);
+  co_await client_.wait(1ms * random_.range(1, 3'000));
+  if (when == 1) step();
+  cluster_.judge.reach.hit("seen: a step of the clock while its node is down", when == 1 ? 1 : 0);
+  for (const int node : nodes) cluster_.start(node);
+  co_await await_ready(nodes);
   cluster_.end_incident(down);
-  if (cluster_.all_disks_stay_full && !stays_down) {
-    for (const int node : restarted) cluster_.member(node).in_rotation = true;
-  }
+  if (when == 2) step();
 }
 
-// Another program takes all the space, or leaves 3 %, on one node after the other.
-Task<void> Operator::fill(std::vector<int> nodes) {
-  begin(kFullDisk, {nodes.begin(), nodes.end()});
-  const std::uint64_t percent_left = random_.below(4) == 0 ? 3 : 0;
-  if (is_over_ && nodes.size() > 1) cluster_.all_disks_stay_full = true;
-  if (is_over_) (void)is_over_();  // the clients go on
-  if (is_over_) co_await client_.wait(1ms * random_.below(4'000));
-  std::ranges::rotate(nodes, std::ranges::find(nodes, node_));
-  for (const int node : nodes) {
-    sim::SimFs& disk = cluster_.machine(node).disk();
-    const auto ballast = disk.open(kBallastPath, OpenMode::create);
-    const std::uint64_t available = disk.space("/").value().available;
-    const std::uint64_t left = std::min(available, disk.faults.capacity_bytes / 100 * percent_left);
-    NARAD_ASSERT(ballast.value()->allocate(available - left));
-    if (random_.below(3) != 0) co_await client_.wait(1ms * random_.below(3'000));
-  }
-  if (random_.below(3) != 0) co_await restart_while_full(nodes);
-  co_await let_last();
-  cluster_.all_disks_stay_full = cluster_.a_full_node_is_down = false;
-  for (const int node : nodes) {
-    NARAD_ASSERT(cluster_.machine(node).disk().remove(kBallastPath));
-    NARAD_ASSERT(cluster_.machine(node).disk().sync_dir("/"));
-  }
-  cluster_.observe();
-  cluster_.start(node_);
-  co_await await_ready(nodes);
-  co_await client_.wait(kRefillTime);
-}
-
-Task<void> Operator::fill_disk() { return fill({node_}); }
-
-Task<void> Operator::fill_all_disks() { return fill(cluster_.joined()); }
-
-// The node returns with empty disks. The promise covers one such node at a time.
-Task<void> Operator::lose_disk() {
-  co_await await_in_sync();
-  begin(kPowerCut, {node_});
-  sim::Machine& machine = cluster_.machine(node_);
-  machine.kill_soon(Kill::power_cut);
-  co_await client_.wait(1ms);
-  machine.disk().wipe();
-  cluster_.prepare_disks(node_);
-  co_await let_last();
-  cluster_.start(node_);
-  const std::vector<int> nodes{node_};
-  co_await await_ready(nodes);
-  co_await client_.wait(5s);
-  co_await await_in_sync();
-}
-
-// In half of the cases, the node restarts with that clock.
 Task<void> Operator::wrong_clock() {
   constexpr Time kErrors[] = {30s, 4min, 10min, 3h, 365 * 24h};
-  const Time error = kErrors[random_.below(std::size(kErrors))] * (random_.below(2) == 0 ? 1 : -1);
+  // A single node takes an error of less than two minutes at its start for the time that it was
+  // off.
+  const bool is_alone = cluster_.joined().size() == 1;
+  const Time size = kErrors[random_.range(is_alone ? 1 : 0, std::size(kErrors) - 1)];
+  const Time error = random_.below(2) == 0 ? size : -size;
   // A corrected clock counts as wrong until the leader has heard from it twice.
   co_await client_.wait(clock_corrected_at_ + 12s - cluster_.sim.now());
-  begin(kHarmless, {node_});
-  cluster_.machine(node_).clock().step_wall(error);
-  if (random_.below(2) == 0) {
-    const std::vector<int> nodes{node_};
-    co_await await_in_sync();
-    co_await stop(nodes);
-    cluster_.start(node_);
-    co_await await_ready(nodes);
-  }
+  begin(is_alone ? kLoneWrongClock : kHarmless, {node_});
+  co_await step_clock(error);
   co_await let_last();
-  cluster_.machine(node_).clock().step_wall(-error);
+  co_await step_clock(-error);
   clock_corrected_at_ = cluster_.sim.now();
 }
 

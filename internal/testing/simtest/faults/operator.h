@@ -18,8 +18,9 @@ class Operator {
     std::string_view name;
     bool is_planned;
     bool needs_peers;
-    // Whether the manual lets it last while work goes on. The plan then names it "lasting:NAME".
-    bool is_tolerated;
+    std::uint32_t weight;  // faults with many variants have more
+    // 0 unless the manual lets it last while work goes on. The plan then names it "lasting:NAME".
+    std::uint32_t lasting_weight;
     Task<void> (Operator::*run)();
   };
   static std::span<const Action> actions();
@@ -48,6 +49,8 @@ class Operator {
   Task<void> await_in_sync();
   Task<void> crash(std::vector<int> nodes, sim::Machine::Kill how);
   Task<void> restart_while_full(const std::vector<int>& nodes);
+  Task<void> step_clock(Time by);
+  Task<void> return_damaged();
   Task<void> fill(std::vector<int> nodes);
   int other() const;
 
@@ -66,6 +69,9 @@ class Operator {
   Task<void> fill_disk();
   Task<void> fill_all_disks();
   Task<void> lose_disk();
+  Task<void> rot_consumer_state();
+  Task<void> tear_leases();
+  Task<void> disk_errors();
   Task<void> wrong_clock();
   Task<void> slow_link();
   Task<void> break_store();

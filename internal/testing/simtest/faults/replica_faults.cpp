@@ -158,8 +158,6 @@ bool World::apply_to_replicas(const sim::Fault& fault) {
     disk.fail_call(number % 2 == 0 ? sim::FsCall::pwrite : sim::FsCall::sync, 1, true, 5,
                    "/topics/");
     later(length, [&disk] { disk.clear_failures(); });
-  } else if (fault.kind == "tear_leases") {
-    tear_joined_lease_write(machine(node), length);
   } else if (fault.kind == "empty_disk") {
     within_promise(node, true, [this, node] { empty_disk(node); });
   } else if (fault.kind == "remove_log") {
@@ -237,17 +235,10 @@ void World::watch_healing() {
   const auto is_voter = [](App& app) {
     return !app.machine().paused() && app.raft_status().standing == raft::Standing::voter;
   };
-  // The ordered promises cover one damaged journal, so it counts as a lost disk until its repair.
-  std::erase_if(rotted_leases_, [this](const RottedLeases& rotted) {
-    const auto file = machine(rotted.node).disk().seen_bytes(rotted.path);
-    return !file || (*file != rotted.contents && delivery::decode_leases(*file, 0).readability ==
-                                                     delivery::Readability::intact);
-  });
   const bool wounded = !replicas_->excused().empty();
   if ((wounded || !had_all_voters_) && each_node(is_voter)) {
     had_all_voters_ = true;
-    if (rotted_leases_.empty() && replicas_->why_uncommitted().empty() &&
-        replicas_->why_out_of_sync().empty()) {
+    if (replicas_->why_uncommitted().empty() && replicas_->why_out_of_sync().empty()) {
       replicas_->healed();
       raft_logs_lost_.clear();
     }
@@ -303,8 +294,6 @@ void World::rot_consumers(int node, std::uint64_t number) {
     } else if (size == 0 || !disk.corrupt(path, number / 8 % size, std::byte{1} << (number % 8))) {
       continue;
     }
-    if (is_journal && path.find(cat('/', kOrderedTopic, '/')) != std::string::npos)
-      rotted_leases_.push_back({node, path, disk.seen_bytes(path).value_or(Bytes())});
     // Damage to the snapshot also makes the journal useless.
     if (fsck_) fsck_->stays_damaged(path.substr(0, path.rfind('.') + 1).substr(path.find('/', 1)));
   }

@@ -1,7 +1,6 @@
 // App: the node and its clients on one machine, during one boot.
 #include <algorithm>
 
-#include "internal/testing/simtest/features/retry_oracle.h"
 #include "internal/testing/simtest/world/parts.h"
 #include "pkg/async/timeout.h"
 
@@ -52,7 +51,6 @@ App::App(Env& env, World& world, int index)
             [&] {
               node::NodeOptions options;
               options.serve_http = false;
-              options.tracks_backlog = world.plan_.scenario == kLeasesScenario;
               options.log = world.knobs_.log;
               options.store_chunk_bytes = 1000;
               if (world.store_) options.cache_bytes = 4000;  // so that reads reach the store
@@ -60,8 +58,6 @@ App::App(Env& env, World& world, int index)
               options.dispatch = world.knobs_.dispatch;
               options.moves = move_hooks(world.defect_);
               options.fanout = world.fanout_hooks_of(index);
-              options.wrap_dead_letter_target =
-                  std::bind_front(plant_in_dead_letters, world.defect_);
               if (world.replicas_) {
                 options.wrap_replica_metastore = std::bind_front(&App::as_replicas_see, this);
               }
@@ -117,11 +113,8 @@ Task<void> App::main() {
     const auto nodes = static_cast<std::uint32_t>(world_.knobs_.nodes);
     for (auto i = static_cast<std::uint32_t>(index_); i < std::size(kFanoutTopics); i += nodes)
       clients_.spawn("fan-out operator", fanout_operator(i));
-  } else if (world_.retries_) {
-    start_retry_workload();
   } else if (world_.replicas_) {
     if (index_ == 0) clients_.spawn("replication operator", replication_operator());
-    if (world_.order_) start_ordered_workload();
     if (world_.plan_.option("link_rate", 0) != 0) start_congestion();
     if (index_ == 1 && world_.plan_.option("fair_partitions", 0) != 0)
       clients_.spawn("fairness", operate(fairness_workload()));
@@ -162,11 +155,6 @@ MessagePtr App::make_message(Rng& random, const Topic& topic, std::uint64_t& id)
   message->topic = topic.name;
   message->incarnation = topic.incarnation;
   message->key = cat("k", random.below(world_.knobs_.keys));
-  if (world_.retries_) {
-    message->key = RetryOracle::key_of(id);
-    world_.retries_->sent(id, topic.name);
-    world_.oracle_.linked(topic.incarnation, topic.dead_letter_incarnation);
-  }
   message->partition = partition_of_key(message->key, topic.partitions);
   world_.oracle_.belongs_to(id, message->partition);
   message->accepted_at = env_.clock.wall_millis();
@@ -230,10 +218,6 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
   const auto* row = broker.view()->topics.find(name);
   if (row == nullptr) co_return false;
   const Topic topic = row->topic;
-  if (name == kRedrivenTopic || name == kRedriveSource || name == kPurgedTopic) {
-    co_return co_await consume_queue(random, topic, drain);
-  }
-  if (topic.max_deliveries != 0) co_return co_await consume_and_fail(random, topic, drain);
   api::ConsumeRequest request;
   request.topic = topic.name;
   request.incarnation = topic.incarnation;
@@ -299,8 +283,6 @@ Task<bool> App::consume_some(Rng& random, std::string name, bool drain) {
 
 void App::note_delivery(const LogName& log, const StoredRecord& record, const World::Moment& asked,
                         Nanos visibility) {
-  if (world_.retries_ && log.partition.topic == kDeadLetterTopic)
-    world_.retries_->dead_letter_delivered(log, Oracle::id_of(record.payload).value_or(0));
   world_.look();
   const auto owner = world_.owner_of(log);
   if (!owner) return world_.oracle_.seen(log, record);
@@ -440,14 +422,12 @@ void App::expect_valid(std::string_view what, const Error* refusal) {
 const char* App::draw_topic(Rng& random) const {
   if (world_.knobs_.under_load) return kTopics[0];
   if (world_.knobs_.fanout) return kFanoutTopics[random.below(kFanoutClientTopics)];
-  if (world_.retries_) return kRetryTopics[random.below(kRetryClientTopics)];
   if (world_.replicas_) return kReplicationTopics[random.below(kReplicationClientTopics)];
   return kTopics[random.below(world_.knobs_.recovery ? kRecoveryTopics : std::size(kTopics))];
 }
 
 // Creates a topic of a run without an administrator.
-Task<void> App::make_topic(const char* name, std::uint32_t partitions,
-                           metastore::RetryPatch retries) {
+Task<void> App::make_topic(const char* name, std::uint32_t partitions) {
   auto& broker = node_.broker();
   while (broker.view()->topics.find(name) == nullptr) {
     metastore::TopicSpec spec;
@@ -456,7 +436,6 @@ Task<void> App::make_topic(const char* name, std::uint32_t partitions,
     spec.visibility_timeout_ms = world_.knobs_.quick ? 1'500 : 5'000;
     spec.max_in_flight_per_partition = 200;
     spec.max_acked_ahead_per_partition = 200;
-    spec.retries = retries;
     spec.fair = world_.plan_.option("fair", 0) != 0;
     (void)co_await broker.create_topic(std::move(spec));
     co_await sleep_for(env_, 100ms);
@@ -646,7 +625,6 @@ Task<void> App::read_log(LogName name, Partition& log) {
     for (const auto& lost : part.value().lost) oracle.hole(name, lost.from, lost.to);
     for (auto& record : part.value().records) {
       oracle.seen(name, record);
-      if (world_.queues_) world_.queues_->seen(name, record);
       // A mirror may commit a duplicate meanwhile.
       if (record.offset < hwm) records.push_back(std::move(record));
     }
@@ -654,9 +632,6 @@ Task<void> App::read_log(LogName name, Partition& log) {
     at = part.value().next;
   }
   oracle.log_read(name, oldest, hwm, records);
-  if (world_.retries_ && name.partition.topic == kDeadLetterTopic) {
-    world_.retries_->dead_letters_read(name, std::move(records));
-  }
 }
 
 std::vector<metastore::TopicRowPtr> App::topics() {
@@ -693,7 +668,6 @@ void App::stop_cleanly() {
       co_await app.clients_.stop();
       co_await app.node_.stop();
       app.stopped_ = true;
-      app.world_.stopped_cleanly_.insert(app.index_);
     }
   };
   tasks_.spawn("stop", Stop::run(*this));

@@ -25,7 +25,7 @@ Task<void> Family::reschedule_job(Queue& queue, Job& job, Time delay) {
 
 Task<void> Family::reschedule(Queue& queue) {
   Job* job = pick(queue, [&](const Job& each) { return queue.is_steady(each); });
-  const Time delay = uses("reminders", 20) ? kLong : one_of<Time>({0s, 0s, 2s, 6s});
+  const Time delay = uses("reminders", 20) ? longest_delay(queue) : one_of<Time>({0s, 0s, 2s, 6s});
   if (job != nullptr) co_await reschedule_job(queue, *job, delay);
 }
 

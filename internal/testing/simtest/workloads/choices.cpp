@@ -58,8 +58,46 @@ std::span<const FeatureChoice> feature_choices() {
       {"release", 500'000},
       {"reject", 500'000},
       {"extend", 600'000},
+      // operators
+      {"dashboard", 250'000},
   };
   return kChoices;
+}
+
+std::span<const Preset> presets() {
+  static const std::vector<Preset> kPresets{
+      {"leases",
+       {"use:short_leases", "use:late", "use:nack", "use:release", "use:extend", "do:heartbeat",
+        "do:hang_up", "do:move", "do:delete", "do:reschedule", "do:audit", "kill", "cut_power",
+        "pause", "stall_disk"},
+       {"operation: hang_up", "seen: a lease that outlasts a stop",
+        "seen: a lease that outlasts a failure", "seen: an ordered lease that outlasts a stop",
+        "seen: an ordered lease that outlasts a failure", "seen: a move", "seen: a holder",
+        "seen: a reason", "seen: a delivery after a wait"}},
+      {"retries",
+       {"use:dead_letters", "use:nack", "use:reject", "use:short_leases", "use:delays", "use:late",
+        "do:redrive", "do:abandon", "do:purge", "do:move", "do:settle_batch", "kill",
+        "disk_errors"},
+       {"seen: a dead letter", "seen: a redriven message", "seen: a delayed delivery",
+        "operation: purge", "action: disk_errors"}},
+      {"ordered",
+       {"set:ordered", "use:sqs", "use:short_leases", "do:repeat", "do:crowd", "do:purge",
+        "do:redrive", "do:move", "tear_leases", "rot_consumer_state", "isolate", "kill"},
+       {"seen: a duplicate", "seen: a batch of one key", "seen: a repeated attempt",
+        "seen: an ordered lease that outlasts a failure",
+        "log: took over leases that only a follower had", "action: rot_consumer_state"}},
+      {"freeing",
+       {"set:keep_acked_ms", "set:local_retention_ms", "use:reminders", "use:child", "do:flow",
+        "do:reschedule", "do:replay", "do:move", "fill_disk", "cut_power"},
+       {"seen: a carried message", "seen: a freed record", "seen: a freed object",
+        "seen: a record freed for space"}},
+      {"clocks",
+       {"do:retention", "do:idle", "use:delays", "use:child", "use:delay_child", "use:nack",
+        "wrong_clock"},
+       {"seen: an expired record", "seen: a delayed delivery",
+        "seen: a step of the clock while its node is down"}},
+  };
+  return kPresets;
 }
 
 bool changes_copies(std::string_view line) {

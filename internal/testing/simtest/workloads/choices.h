@@ -24,6 +24,14 @@ struct FeatureChoice {
 };
 std::span<const FeatureChoice> feature_choices();
 
+// A scenario that runs "swarm" with higher odds for some lines and actions.
+struct Preset {
+  std::string_view name;
+  std::vector<std::string_view> favourites;
+  std::vector<std::string> marks;
+};
+std::span<const Preset> presets();
+
 // Whether that line lets a topic have fewer copies than the default.
 bool changes_copies(std::string_view line);
 

@@ -73,7 +73,7 @@ std::string to_json(const std::vector<std::string>& elements) {
 
 // A node that hangs while it reads a request takes the client for too slow.
 bool Reply::asks_for_repeat() const {
-  return status == 0 || status == 421 || status > 501 ||
+  return status == 0 || status == 421 || (status >= 500 && status != 501) ||
          (status == 400 && text.find("within the read timeout") != std::string::npos);
 }
 
@@ -148,7 +148,7 @@ Task<Reply> Client::once(Request request) {
       cat(name_, ' ', show(reply.span.from), " n", reply.via, ' ', request.method, ' ',
           request.target, ' ', request.body.substr(0, 300), " -> ", reply.text);
   NARAD_LOG_INFO(cluster_.client_env().log, "request", {"exchange", line});
-  if (reply.status == 500) co_await give_up(line);
+  if (reply.status == 500 && !cluster_.suffers(kDiskErrors)) co_await give_up(line);
   co_return reply;
 }
 

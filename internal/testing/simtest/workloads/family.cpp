@@ -2,6 +2,7 @@
 #include "internal/testing/simtest/workloads/family.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "internal/testing/simtest/workloads/choices.h"
 #include "pkg/json/text.h"
@@ -22,9 +23,11 @@ std::span<const Family::Operation> Family::operations() {
       {"settle_batch", 20, &Family::settle_batch, {"POST /ack:batch"}},
       {"crowd", 20, &Family::crowd, {}},
       {"long_poll", 30, &Family::long_poll, {}},
+      {"hang_up", 10, &Family::hang_up, {}},
+      {"heartbeat", 15, &Family::heartbeat, {}, false, 8},
       {"old_handle", 20, &Family::use_old_handle, {}},
       {"abandon", 10, &Family::abandon, {}},
-      {"idle", 3, &Family::idle, {}},
+      {"idle", 3, &Family::idle, {}, false, 0},
       {"build_up", 5, &Family::build_up, {}},
       {"flow", 4, &Family::flow, {}},
       {"repeat", 10, &Family::repeat, {}},
@@ -38,19 +41,20 @@ std::span<const Family::Operation> Family::operations() {
        {"POST /redrives", "GET /redrives", "GET /redrives/{id}", "DELETE /redrives/{id}",
         "GET /causes"}},
       {"salvage", 15, &Family::salvage, {}},
-      {"audit", 15, &Family::audit, {"GET /messages"}},
-      {"counts", 15, &Family::counts, {"GET ", "GET /consumers"}},
+      {"audit", 15, &Family::audit, {"GET /messages"}, false, 3},
+      {"counts", 15, &Family::counts, {"GET ", "GET /consumers"}, false, 3},
       {"keys", 10, &Family::keys, {"GET /keys"}},
       {"look_up", 10, &Family::look_up, {"GET /messages/{id}"}},
       {"replay", 10, &Family::replay, {}},
       {"edit", 25, &Family::edit, {"PATCH "}},
+      {"retention", 1, &Family::shorten_retention, {}, false, 0},
       {"grow", 4, &Family::grow, {}},
       {"move", 20, &Family::move, {}},
       {"relink",
        3,
        &Family::relink,
        {"POST /children", "GET /children", "DELETE /children/{child}"}},
-      {"recreate", 2, &Family::recreate, {"DELETE ", "GET /schema"}},
+      {"recreate", 2, &Family::recreate, {"DELETE ", "GET /schema"}, false, 0},
   };
   return kOperations;
 }
@@ -112,55 +116,54 @@ void Family::record_features(const Queue& queue, const Operation& operation) {
   if (child_->settings().child_delay > 0s) meet("use:delay_child");
 }
 
-// After an outage, any operation is as likely as another to be the first that a node gets.
-Task<const Family::Operation*> Family::draw_operation(bool only_basic) {
-  const bool follows_outage = !cluster_.serves();
-  while (!cluster_.serves()) co_await client_.wait(10ms);
+const Family::Operation* Family::draw_operation(bool only_basic, bool is_first) {
   std::vector<const Operation*> menu;
   for (const auto& [operation, weight] : weights_) {
     if (operation->is_basic || !only_basic)
-      menu.insert(menu.end(), follows_outage ? 1 : weight, operation);
+      menu.insert(menu.end(), is_first ? operation->first_weight : weight, operation);
   }
-  co_return one_of(menu);
+  return one_of(menu);
 }
 
 Task<void> Family::step(bool only_basic) {
-  const Operation* operation = co_await draw_operation(only_basic);
+  while (!cluster_.serves()) co_await client_.wait(10ms);
   std::vector<Queue*> targets;
   for (Queue& queue : queues_)
     targets.insert(targets.end(), queue.source() != nullptr ? 1 : 5, &queue);
   Queue& queue = *one_of(targets);
+  const Time used_at = std::exchange(used_at_[queue.name()], now());
+  const Operation* operation = draw_operation(
+      only_basic, used_at > 0s && cluster_.has_owners_since(queue.name()) > used_at && chance(70));
   current_ = &queue;
   cluster_.judge.reach.hit(cat("operation: ", operation->name));
   record_features(queue, *operation);
   co_await (this->*operation->run)(queue);
+  judge_observations();
   co_await client_.wait(1ms * random_.below(chance(80) ? 100 : 600));
 }
 
 Task<void> Family::finish(Phase phase) {
   finished_ = phase;
-  while (phase_ == phase) co_await client_.wait(100ms);
+  for (; phase_ == phase; co_await client_.wait(100ms)) judge_observations();
 }
 
 Task<void> Family::run() {
   co_await create_topics();
-  const Time end = now() + 1s * cluster_.plan.option("seconds", 40);
-  while (now() < end) {
+  if (has("dashboard")) cluster_.client_tasks().spawn("dashboard", run_dashboard());
+  const Time began = now(), length = 1s * cluster_.plan.option("seconds", 40);
+  while (now() < began + (cluster_.has_faults_to_come ? 2 * length : length)) {
     if (has("child") && child_ == nullptr && now() >= child_due_) co_await create_child();
     co_await step(false);
   }
   for (Queue& queue : queues_) co_await audit(queue);
   co_await finish(Phase::traffic);
-  const bool has_default_copies = std::ranges::none_of(choices_, changes_copies);
   if (phase_ == Phase::lasting_fault && cluster_.all_disks_stay_full) {
-    if (has_default_copies) co_await work_on_full_disks();
+    co_await work_on_full_disks();
     co_await finish(Phase::lasting_fault);
   } else if (phase_ == Phase::lasting_fault) {
-    for (const Time until = now() + 10s; has_default_copies && now() < until;) co_await step(true);
-    if (has_default_copies) {
-      co_await drain();
-      cluster_.judge.reach.hit("seen: a drain beside a lasting fault");
-    }
+    for (const Time until = now() + 10s; now() < until;) co_await step(true);
+    co_await drain();
+    cluster_.judge.reach.hit("seen: a drain beside a lasting fault");
     co_await finish(Phase::lasting_fault);
   }
   co_await drain();
@@ -168,36 +171,6 @@ Task<void> Family::run() {
   for (Queue& queue : queues_) co_await counts(queue);
   for (Queue& queue : queues_) co_await audit(queue);
   finished_ = Phase::restarted;
-}
-
-// Producers keep trying, and consumers must still finish what has been committed.
-Task<void> Family::work_on_full_disks() {
-  drains_ = true;
-  for (const Time until = now() + 18s; now() < until;) {
-    (void)co_await send();
-    co_await client_.wait(1ms * random_.below(1'000));
-  }
-  for (Queue& queue : queues_) {
-    current_ = &queue;
-    if (queue.settings().ordered && cluster_.a_full_node_is_down) continue;
-    for (std::optional<Patience> patience;;) {
-      co_await ack_all(queue);
-      std::vector<Job*> jobs = queue.deliverable();
-      std::erase_if(jobs, [](const Job* job) { return !job->place; });
-      if (jobs.empty() || queue.settings().key_rate_max > 0) break;
-      if (!patience) patience.emplace(cluster_, kSettlingTime);
-      if (co_await receive(queue, {1s, kLong, 200})) {
-        patience.reset();
-      } else if (!co_await patience->again()) {
-        const std::vector<Sighting> listed = co_await peek(queue);
-        const bool has_unseen_lease = std::ranges::count(listed, "leased", &Sighting::state) > 0;
-        queue.broken(has_unseen_lease ? kNoUnknownLease : kProgress, *jobs.front(),
-                     "no consume gets it while the disks are full");
-        break;
-      }
-    }
-  }
-  cluster_.judge.reach.hit("seen: work on full disks");
 }
 
 // A topic comes before its dead-letter topic.
@@ -214,8 +187,9 @@ Task<void> Family::drain(Queue& queue) {
   current_ = &queue;
   co_await counts(queue);
   co_await come_to_rest(queue);
-  for (int round = 0; !queue.open().empty(); ++round) {
-    if (round == 300)
+  const std::size_t rounds_max = 300 + 2 * queue.open().size();
+  for (std::size_t round = 0; !queue.open().empty(); ++round) {
+    if (round == rounds_max)
       co_await client_.give_up(cat("no progress: ", queue.name(), " does not drain"));
     // A deep backlog would take too long under small limits.
     if (round == 20) {
@@ -227,7 +201,8 @@ Task<void> Family::drain(Queue& queue) {
     for (Job* job : queue.open()) {
       if (job->lease || job->due.to < now() + 10s) continue;
       // While a fault lasts, no peek tells the model whether the message is about to die.
-      if (job->may_vanish || (round > 20 && !queue.is_steady(*job))) queue.give_up(*job);
+      if (job->may_vanish || (round > 20 && !queue.is_steady(*job)))
+        queue.give_up(job->content.number);
       if (!queue.is_steady(*job)) continue;
       const bool has_worker = job->old_lease && !job->old_lease->sqs && !queue.settings().ordered;
       co_await (has_worker && chance(70) ? ack_late(queue, *job) : reschedule_job(queue, *job, 0s));

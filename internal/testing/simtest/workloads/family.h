@@ -19,7 +19,7 @@ namespace narad::simtest::swarm {
 // The phase of a run, which the operator sets.
 enum class Phase : std::uint8_t {
   traffic,
-  lasting_fault,  // the families that tolerate it work on, and then drain
+  lasting_fault,  // the families work on, and then drain
   healed,         // all families drain
   restarted       // they compare their topics once more
 };
@@ -33,6 +33,8 @@ class Family {
     Task<void> (Family::*run)(Queue&);
     std::vector<std::string_view> routes;  // below /v1/topics/{topic}
     bool is_basic = false;                 // every family has it, and it needs no particular node
+    // As the first request to a new owner, which may have yet to rebuild what it needs.
+    std::uint32_t first_weight = 1;
   };
   static std::span<const Operation> operations();
 
@@ -40,7 +42,7 @@ class Family {
   Task<void> run();
   // The phase whose work the family has finished.
   std::optional<Phase> finished() const { return finished_; }
-  const std::deque<Queue>& queues() const { return queues_; }
+  std::deque<Queue>& queues() { return queues_; }
 
  private:
   struct Poll {
@@ -61,18 +63,31 @@ class Family {
   T one_of(const std::vector<T>& values) {
     return values[random_.below(values.size())];
   }
+  // Returns a delay that does not end during the run, if the topic's retention allows one.
+  Time longest_delay(const Queue& queue) const {
+    return queue.settings().retention < kLong ? std::chrono::seconds(6) : kLong;
+  }
   Job* pick(Queue& queue, const std::function<bool(const Job&)>& test);
   Time now() const { return cluster_.sim.now(); }
+  static std::string in_ms(Time length) { return cat(length / std::chrono::milliseconds(1), "ms"); }
   static std::string path(const Queue& queue) { return "/v1/topics/" + queue.name(); }
   static Request sqs(const Queue& queue, std::string action, Members members = {});
   Queue& top() { return *top_; }
   void record_features(const Queue& queue, const Operation& operation);
-  Task<const Operation*> draw_operation(bool only_basic);
+  const Operation* draw_operation(bool only_basic, bool is_first);
   Task<void> step(bool only_basic);
   Task<void> finish(Phase phase);
-  Task<void> work_on_full_disks();
   Task<void> drain();
   Task<void> drain(Queue& queue);
+
+  // full_disks.cpp
+  Task<void> work_on_full_disks();
+  Task<void> finish_committed(Queue& queue);
+  Task<void> await_freeing(Queue& queue);
+
+  // observers.cpp
+  Task<void> run_dashboard();
+  void judge_observations();
 
   // topics.cpp
   Members draw_settings(const std::string& name, unsigned percent);
@@ -84,6 +99,7 @@ class Family {
   Task<void> create_child();
   Task<void> relink(Queue&);
   Task<void> edit(Queue& queue);
+  Task<void> shorten_retention(Queue& queue);
   Task<void> grow(Queue& queue);
   Task<void> move(Queue& queue);
 
@@ -101,23 +117,28 @@ class Family {
   // workers.cpp
   static Sighting sighting_of(const Json& message);
   void check_latency(Queue& queue, const Reply& reply);
+  Task<void> repeat_attempt(Queue& queue, Request request, Reply& reply);
   Task<Received> request_messages(Queue& queue, Poll poll);
   Task<void> take(Queue& queue, const Received& received, bool is_alone = true);
   Task<bool> receive(Queue& queue, Poll poll);
+  Task<void> make_deliverable(Queue& queue);
+  Task<void> consume(Queue& queue);
+  Task<void> crowd(Queue& queue);
+  Task<void> long_poll(Queue& queue);
+  Task<void> hang_up(Queue& queue);
+  Task<void> idle(Queue& queue);
+
+  // settlements.cpp
   Task<Reply> send_settlement(Queue& queue, Lease lease, Settlement how);
   Settlement draw_settlement(const Queue& queue, const Lease& lease);
   Task<void> settle_many(Queue& queue, std::vector<Job*> jobs, Settlement how);
   Task<void> ack_all(Queue& queue);
   Task<void> ack_late(Queue& queue, Job& job);
-  Task<void> make_deliverable(Queue& queue);
-  Task<void> consume(Queue& queue);
   Task<void> settle(Queue& queue);
   Task<void> settle_batch(Queue& queue);
-  Task<void> crowd(Queue& queue);
-  Task<void> long_poll(Queue& queue);
+  Task<void> heartbeat(Queue& queue);
   Task<void> use_old_handle(Queue& queue);
   Task<void> abandon(Queue& queue);
-  Task<void> idle(Queue& queue);
 
   // changes.cpp
   Task<void> remove(Queue& queue);
@@ -128,6 +149,7 @@ class Family {
 
   // restores.cpp
   Task<void> salvage(Queue& queue);
+  Task<void> restore(Queue& queue, Job& job, std::string line);
 
   // readers.cpp
   Task<std::vector<Sighting>> peek(Queue& queue);
@@ -168,6 +190,8 @@ class Family {
   std::size_t large_bytes_left_ = 3U << 20U, reminders_left_ = 20;
   std::vector<std::pair<Time, Content>> recent_;  // accepted within the deduplication window
   std::optional<Received> polled_;
+  std::map<std::string, Time> used_at_;  // by topic, the start of its last operation
+  std::vector<std::pair<std::set<std::size_t>, Span>> peeks_;  // the dashboard's, yet to be judged
 };
 
 }  // namespace narad::simtest::swarm

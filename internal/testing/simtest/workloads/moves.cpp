@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/rules/move_rules.h"
+#include "internal/testing/simtest/checks/fanout_watch.h"
 #include "internal/testing/simtest/checks/replica_watch.h"
-#include "internal/testing/simtest/features/fanout_watch.h"
 #include "internal/testing/simtest/world/parts.h"
 #include "pkg/json/decode.h"
 

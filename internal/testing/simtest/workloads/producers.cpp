@@ -62,7 +62,7 @@ Content Family::draw_content(bool through_sqs) {
   if (!through_sqs && uses("priorities", 50))
     content.priority = static_cast<int>(random_.range(1, 5));
   if (!through_sqs && reminders_left_ > 0 && uses("reminders", 10)) {
-    content.delay = kLong;
+    content.delay = longest_delay(top());
     --reminders_left_;
   } else if (!(through_sqs && topic.ordered) && uses("delays", 30)) {
     content.delay = one_of<Time>({1s, 3s, 8s});
@@ -194,6 +194,7 @@ Task<void> Family::repeat(Queue&) {
   const Reply reply = co_await client_.once(request);
   const bool is_duplicate =
       reply.headers.get("X-Narad-Duplicate") || !reply.body["duplicates"].items().empty();
+  cluster_.judge.reach.hit("seen: a duplicate", is_duplicate ? 1 : 0);
   if (reply.span.to > sent_at + top().settings().window || reply.unsure) {
     if (!is_duplicate) top().maybe_accepted(content);
   } else if (reply.status == 202 && (!is_duplicate || ids_in(reply) != std::vector{content.id})) {
@@ -205,7 +206,9 @@ Task<void> Family::repeat(Queue&) {
 // them.
 Task<void> Family::fill(Queue&) {
   const Settings topic = top().settings();
-  if (topic.backlog_max == 0 || topic.bytes_max > 0 || topic.fanout_only) co_return;
+  if (topic.backlog_max == 0 || topic.bytes_max > 0 || topic.fanout_only ||
+      choices_.contains("do:retention"))
+    co_return;
   co_await come_to_rest(top());
   const std::uint64_t doubts = top().doubts();
   for (Patience patience(cluster_, kDeliveryTime);

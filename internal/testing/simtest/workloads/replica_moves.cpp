@@ -15,9 +15,7 @@ Task<void> App::replica_mover() {
     co_await sleep_for(env_, pause(random, 2s));
     if (world_.phase_ != Phase::faults) co_return;
     const auto topic = node_.broker().view()->topics.get(
-        world_.order_ && random.below(3) != 0
-            ? kOrderedTopic
-            : kReplicationTopics[random.below(std::size(kReplicationTopics))]);
+        kReplicationTopics[random.below(std::size(kReplicationTopics))]);
     if (topic == nullptr) continue;
     const TopicPartition id{
         topic->topic.name,

@@ -5,8 +5,8 @@
 #include "internal/offline/salvage/copy_reader.h"
 #include "internal/offline/salvage/wal_reader.h"
 #include "internal/storage/datadir/quarantine.h"
+#include "internal/testing/simtest/checks/fanout_watch.h"
 #include "internal/testing/simtest/faults/disks.h"
-#include "internal/testing/simtest/features/fanout_watch.h"
 #include "internal/testing/simtest/world/parts.h"
 #include "pkg/async/timeout.h"
 #include "pkg/seglog/names.h"
@@ -19,20 +19,6 @@ namespace {
 
 constexpr int kAttemptsMax = 120;
 constexpr Nanos kSalvageRetryInterval = 500ms;
-
-// Consumes and acks a batch of the ordered topic. Returns false if none comes.
-Task<Result<bool>> ack_ordered(api::Broker& broker) {
-  const metastore::TopicRowPtr row = broker.view()->topics.get(kOrderedTopic);
-  if (!row) co_return false;
-  const Topic& topic = row->topic;
-  NARAD_CO_TRY(const auto batch,
-               co_await broker.consume({topic.name, topic.incarnation, {}, 100, 1s}));
-  for (const api::LeasedMessage& message : batch) {
-    NARAD_CO_TRY(
-        co_await broker.settle(topic.name, topic.incarnation, message.handle, SettleMode::ack));
-  }
-  co_return !batch.empty();
-}
 
 // Returns the directories at or below `path` that are copies of a partition.
 std::vector<std::string> copies_below(sim::SimFs& image, const std::string& path) {
@@ -334,12 +320,6 @@ void World::salvage_everything() {
     std::vector<std::string> paths;
     for (const QuarantinedCopy& copy : copies) paths.push_back(copy.path);
     salvage_offline(*image_of(machine->disk()), paths, false);
-  }
-  // The ordered topic's own consumers have finished, and its oracle allows no second copy.
-  const auto ack_next = [](App& app) { return ack_ordered(app.node().broker()); };
-  for (bool more = any && order_; more;) {
-    const Result<bool> got = call<bool>(ack_next);
-    more = got && got.value();
   }
   if (any && !deliver_everything()) return;
   if (fsck_) fsck_->recovered();

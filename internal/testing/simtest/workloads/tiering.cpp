@@ -13,7 +13,7 @@ using namespace std::chrono_literals;
 sim::Plan tiering_plan_of(std::uint64_t seed) {
   constexpr std::array kBases = {replication_plan_of, replication_plan_of, replica_moves_plan_of,
                                  cluster_plan_of,     cluster_plan_of,     fanout_plan_of,
-                                 recovery_plan_of,    retries_plan_of};
+                                 recovery_plan_of,    fanout_plan_of};
   sim::Plan plan = kBases.at(sim::derive(seed, "tiered scenario") % kBases.size())(seed);
   plan.options["tiering"] = 1;
   if (const std::uint64_t fair = sim::derive(seed, "fair"); fair % 4 == 0) {
@@ -26,8 +26,7 @@ sim::Plan tiering_plan_of(std::uint64_t seed) {
     if (fault.kind == "wall_step") fault.number = 3'600 + (fault.number % 7 - 3) * 3;
   }
   // Consumers that begin only after the faults find most records in the store.
-  if (plan.scenario != kRetriesScenario && sim::derive(seed, "late consumers") % 3 == 0)
-    plan.options["late_consumers"] = 1;
+  if (sim::derive(seed, "late consumers") % 3 == 0) plan.options["late_consumers"] = 1;
   sim::PlanShape shape;
   shape.nodes = {0};
   shape.duration_ms = plan.option("seconds", 15) * 1000;

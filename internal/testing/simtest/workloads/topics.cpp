@@ -44,6 +44,8 @@ Settings settings_of(const Json& topic) {
       .visibility = duration("visibility_timeout_ms"),
       .window = duration("deduplication_window_ms"),
       .child_delay = duration("fanout_delay_ms"),
+      .retention =
+          duration("retention_ms") > 0s ? std::min(duration("retention_ms"), kLong) : kLong,
       .keep_acked = {},
       .ordered = topic["ordered"].is_true(),
       .fair = topic["fair"].is_true(),
@@ -52,6 +54,7 @@ Settings settings_of(const Json& topic) {
       .text = cat(settings_text(topic), "min_in_sync=", topic["min_in_sync"].raw())};
   if (topic["keep_acked_ms"])
     settings.keep_acked = duration("keep_acked_ms") < 0s ? kLong : duration("keep_acked_ms");
+  if (topic["keep_acked_ms"].text() == "retention") settings.keep_acked = settings.retention;
   return settings;
 }
 
@@ -150,7 +153,7 @@ Task<void> Family::create_child() {
   Members link{{"parent", json::quote(name_)}};
   const bool from_earliest = has("from_earliest");
   if (from_earliest) link["from"] = R"("earliest")";
-  if (has("delay_child")) {
+  if (has("delay_child") && top().settings().retention == kLong) {
     link["fanout_delay_ms"] = "2000";
   } else if (cluster_.joined().size() > 1 && has("replica_child")) {
     link["replica"] = "true";
@@ -197,6 +200,17 @@ Task<void> Family::edit(Queue& queue) {
   if (!patch.empty()) co_await change(queue, std::move(patch));
 }
 
+// Only SQS allows a retention that ends during a run.
+Task<void> Family::shorten_retention(Queue& queue) {
+  const Members attributes{{"Attributes", R"({"MessageRetentionPeriod":"60"})"}};
+  const Reply reply = co_await client_.insist(sqs(queue, "SetQueueAttributes", attributes));
+  if (reply.status != 200 && !reply.unsure) co_return;
+  Members patch{{"keep_acked_ms", chance(50) ? "null" : R"("retention")"}};
+  co_await client_.wait(1s);
+  reported_[&queue] = (co_await client_.insist({"GET", path(queue)})).body;
+  co_await change(queue, std::move(patch));
+}
+
 Task<void> Family::grow(Queue& queue) {
   Members patch{{"partitions", cat(std::min<std::int64_t>(4, queue.settings().partitions + 1))}};
   co_await change(queue, std::move(patch));
@@ -216,8 +230,14 @@ Task<void> Family::move(Queue& queue) {
   const Reply reply = co_await client_.once({"POST", "/v1/cluster/moves", to_json(body)});
   if (reply.status != 202) co_return;
   cluster_.judge.reach.hit("seen: a move");
+  if (chance(40)) {  // the next request is the first at the new owner
+    co_await client_.wait(200ms);
+    for (int left = 30; left > 0 && cluster_.has_owners_since(queue.name()) > now() - 150ms; --left)
+      co_await client_.wait(100ms);
+    co_return;
+  }
   // After an abort, a decommission leaves the partition alone for five minutes.
-  if (!chance(25) || std::ranges::count(cluster_.plan.faults, "leave", &sim::Fault::kind) > 0)
+  if (!chance(40) || std::ranges::count(cluster_.plan.faults, "leave", &sim::Fault::kind) > 0)
     co_return;
   co_await client_.wait(1ms * random_.below(600));
   const Reply aborted = co_await client_.once(

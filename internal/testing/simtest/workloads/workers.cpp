@@ -1,9 +1,10 @@
-// Family: consuming and settling messages.
+// Family: consuming messages.
 #include <algorithm>
 #include <utility>
 
 #include "internal/testing/simtest/workloads/family.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/async/timeout.h"
 #include "pkg/json/text.h"
 
 namespace narad::simtest::swarm {
@@ -41,8 +42,6 @@ Sighting sighting_of_sqs(const Json& message) {
   return seen;
 }
 
-std::string in_ms(Time length) { return cat(length / 1ms, "ms"); }
-
 }  // namespace
 
 Sighting Family::sighting_of(const Json& message) {
@@ -55,6 +54,8 @@ Sighting Family::sighting_of(const Json& message) {
   seen.state = message["state"].text();
   seen.count = message["delivery_count"].number();
   seen.lease.handle = message["receipt_handle"].text();
+  seen.has_holder = !message["holder"]["client"].text().empty();
+  seen.has_reason = !message["reason"].text().empty();
   return seen;
 }
 
@@ -72,8 +73,31 @@ void Family::check_latency(Queue& queue, const Reply& reply) {
     queue.fail(kProgress, cat("a consume has waited from ", show(since), ": ", reply.text));
 }
 
+// The client acts as if the response had been lost, and must get the same messages again.
+Task<void> Family::repeat_attempt(Queue& queue, Request request, Reply& reply) {
+  const auto ids_in = [](const Reply& each) {
+    std::set<std::string> ids;
+    for (const Json& message : each.body["Messages"].items())
+      ids.insert(message["MessageId"].text());
+    return ids;
+  };
+  const Reply first = std::exchange(reply, co_await client_.insist(std::move(request)));
+  reply.span.from = first.span.from;
+  const bool may_differ = queue.settings().retention < kLong || queue.settings().fanout_only ||
+                          cluster_.judge.has_incident_in(reply.span);
+  if (!std::ranges::includes(ids_in(reply), ids_in(first))) {
+    if (!may_differ)
+      queue.fail(kTrueResponse, cat("a repeat of ", first.text, " gets ", reply.text));
+    for (const Json& message : first.body["Messages"].items())
+      queue.give_up(sighting_of_sqs(message).number);
+  }
+  cluster_.judge.reach.hit("seen: a repeated attempt");
+}
+
 Task<Family::Received> Family::request_messages(Queue& queue, Poll poll) {
   const bool through_sqs = poll.most <= 10 && uses("sqs", 40);
+  const bool repeats =
+      through_sqs && queue.settings().ordered && poll.visibility == kLong && chance(30);
   Request request{chance(20) ? "POST" : "GET",
                   cat(path(queue), "/consume?max=", poll.most, "&wait=", in_ms(poll.wait))};
   if (request.method == "POST") request.body = R"({"ack":[]})";
@@ -84,11 +108,13 @@ Task<Family::Received> Family::request_messages(Queue& queue, Poll poll) {
                     {"AttributeNames", R"(["All"])"},
                     {"MessageAttributeNames", R"(["All"])"}};
     if (poll.visibility) members["VisibilityTimeout"] = cat(*poll.visibility / 1s);
+    if (repeats) members["ReceiveRequestAttemptId"] = cat('"', random_.next(), '"');
     request = sqs(queue, "ReceiveMessage", std::move(members));
   }
   const std::set<std::size_t> waiting =
       poll.wait > 0s ? queue.certainly_ready() : std::set<std::size_t>();
-  Received got{co_await client_.once(std::move(request)), {}};
+  Received got{co_await client_.once(request), {}};
+  if (repeats && got.reply.body["Messages"]) co_await repeat_attempt(queue, request, got.reply);
   for (const Json& message : got.reply.body[through_sqs ? "Messages" : "messages"].items()) {
     Sighting& seen =
         got.messages.emplace_back(through_sqs ? sighting_of_sqs(message) : sighting_of(message));
@@ -96,7 +122,9 @@ Task<Family::Received> Family::request_messages(Queue& queue, Poll poll) {
     seen.lease.since = got.reply.span.from;
     seen.lease.ends = got.reply.span.plus(poll.visibility.value_or(queue.settings().visibility));
   }
-  if (poll.wait == 0s || (!got.messages.empty() && waiting.contains(got.messages.front().number)))
+  // A short poll of SQS waits for the commits of recent sends.
+  if (!through_sqs &&
+      (poll.wait == 0s || (!got.messages.empty() && waiting.contains(got.messages.front().number))))
     check_latency(queue, got.reply);
   if (!got.reply.asks_for_repeat() && got.reply.status != 200 && got.reply.status != 204)
     queue.fail(kTrueResponse, "a consume gets " + got.reply.text);
@@ -193,128 +221,16 @@ Task<void> Family::long_poll(Queue& queue) {
     queue.broken(kProgress, *ready.front(), cat("a poll from ", show(began), " did not get it"));
 }
 
-// Gives the response of SQS the status that the ack route would have.
-Task<Reply> Family::send_settlement(Queue& queue, Lease lease, Settlement how) {
-  if (lease.sqs) {
-    Members members{{"ReceiptHandle", json::quote(lease.handle)}};
-    if (how.mode != "ack") members["VisibilityTimeout"] = cat(how.length.value_or(0s) / 1s);
-    Reply reply = co_await client_.insist(
-        sqs(queue, how.mode == "ack" ? "DeleteMessage" : "ChangeMessageVisibility", members));
-    reply.status = reply.status == 200 ? 204 : reply.status == 400 ? 410 : reply.status;
-    co_return reply;
-  }
-  std::string target = cat(path(queue), "/ack?receipt_handle=", lease.handle, "&mode=", how.mode);
-  if (how.length)
-    target += cat(how.mode == "extend" ? "&visibility=" : "&delay=", in_ms(*how.length));
-  if (how.late) target += "&late=true";
-  if (how.mode == "nack" || how.mode == "reject") target += "&reason=why";
-  co_return co_await client_.insist({"POST", std::move(target)});
-}
-
-Settlement Family::draw_settlement(const Queue& queue, const Lease& lease) {
-  std::vector<std::string> modes{"nack", "nack", "extend"};
-  if (!lease.sqs) modes.emplace_back("release");
-  if (!lease.sqs && queue.dead_letters() != nullptr) modes.emplace_back("reject");
-  Settlement how{one_of(modes)};
-  if (!uses(how.mode, 70)) how.mode = "ack";
-  if (how.mode == "extend") how.length = one_of<Time>({2s, 4s, kLong});
-  if (!lease.sqs && (how.mode == "nack" || how.mode == "release") && chance(60))
-    how.length = uses("reminders", 20) ? kLong : one_of<Time>({0s, 2s, 6s});
-  how.late = (how.mode == "ack" || how.mode == "extend") && (lease.sqs || uses("late", 70));
-  return how;
-}
-
-Task<void> Family::settle(Queue& queue) {
-  Job* job = pick(queue, [](const Job& each) { return each.lease.has_value(); });
-  if (job == nullptr) co_return;
-  const Settlement how = draw_settlement(queue, *job->lease);
-  // Some workers finish just as their lease ends.
-  if (job->lease->ends.to < now() + 2s && uses("late", 30))
-    co_await client_.wait(job->lease->ends.to - now() + 1ms * random_.below(20) - 5ms);
-  queue.settled(*job, how, co_await send_settlement(queue, *job->lease, how));
-}
-
-// A handle that the batch does not settle is repeated alone.
-Task<void> Family::settle_many(Queue& queue, std::vector<Job*> jobs, Settlement how) {
-  jobs.resize(std::min<std::size_t>(jobs.size(), 1000));
-  std::vector<std::string> handles;
-  for (const Job* job : jobs) {
-    if (!job->lease->sqs) handles.push_back(json::quote(job->lease->handle));
-  }
-  Reply batch;
-  const Members body{{"mode", json::quote(how.mode)}, {"handles", to_json(handles)}};
-  if (!handles.empty())
-    batch = co_await client_.insist({"POST", path(queue) + "/ack:batch", to_json(body)});
-  const std::vector<Json> results = batch.body["results"].items();
-  if (results.size() != handles.size())
-    co_await client_.give_up("a batch of settlements gets " + batch.text);
-  batch.bytes.clear();  // each job gets a copy of the rest
-  auto result = results.begin();
-  for (Job* job : jobs) {
-    Reply response = batch;
-    response.status = job->lease->sqs ? 0 : static_cast<int>((*result++)["status"].number());
-    if (response.status != 204 && response.status != 410) {
-      response = co_await send_settlement(queue, *job->lease, how);
-      response.unsure |= !job->lease->sqs;
-      if (!job->lease->sqs) response.span.from = batch.span.from;
-    }
-    queue.settled(*job, how, response);
-  }
-}
-
-Task<void> Family::ack_all(Queue& queue) {
-  std::vector<Job*> jobs = queue.open();
-  std::erase_if(jobs, [](const Job* job) { return !job->lease; });
-  co_await settle_many(queue, std::move(jobs), {"ack"});
-}
-
-Task<void> Family::settle_batch(Queue& queue) {
-  std::vector<Job*> jobs = queue.open();
-  std::erase_if(jobs,
-                [this](const Job* job) { return !job->lease || job->lease->sqs || chance(20); });
-  Settlement how{uses("nack", 30) ? "nack" : "ack"};
-  co_await settle_many(queue, std::move(jobs), std::move(how));
-}
-
-Task<void> Family::use_old_handle(Queue& queue) {
-  Job* job = pick(queue, [&](const Job& each) {
-    return each.old_lease && !each.old_lease->sqs && queue.is_steady(each);
-  });
-  if (job == nullptr) co_return;
-  if (!queue.settings().ordered && uses("late", 50)) co_return co_await ack_late(queue, *job);
-  const Settlement how{one_of<std::string>({"ack", "nack", "extend", "release"})};
-  queue.settled_with_old_handle(*job, how, co_await send_settlement(queue, *job->old_lease, how));
-}
-
-// A worker finishes a job that it has given back long ago.
-Task<void> Family::ack_late(Queue& queue, Job& job) {
-  const Settlement how{"ack", {}, true};
-  queue.settled_with_old_handle(job, how, co_await send_settlement(queue, *job.old_lease, how));
-}
-
-// A worker dies during the last allowed delivery. The dead letter must arrive although nothing asks
-// its source any more.
-Task<void> Family::abandon(Queue& queue) {
-  Job* job = pick(queue, [&](const Job& each) {
-    return each.lease && queue.is_steady(each) &&
-           each.failures_min + 1 >= queue.settings().deliveries_max;
-  });
-  if (job == nullptr || queue.dead_letters() == nullptr || queue.settings().ordered) co_return;
-  const Settlement how{"extend", 5s};
-  queue.settled(*job, how, co_await send_settlement(queue, *job->lease, how));
-  if (choices_.contains("do:move")) co_await move(queue);
-  co_await client_.wait(5s);
-  // Each change of the owner can delay the lease's end by 30 seconds.
-  Patience patience(cluster_, 3 * kSettlingTime);
-  do {
-    const Time began = now();
-    const std::vector<Sighting> listed = co_await peek(*queue.dead_letters());
-    if (std::ranges::count(listed, job->content.number, &Sighting::number) > 0 ||
-        std::ranges::count(queue.open(), job) == 0 ||
-        cluster_.judge.has_failure_in({job->lease->since, began}))
-      co_return;
-  } while (co_await patience.again());
-  queue.broken(kProgress, *job, "its dead letter does not arrive");
+// A consumer that has closed its connection must get no later message.
+Task<void> Family::hang_up(Queue& queue) {
+  if (&queue != top_ || !queue.open().empty()) co_return;
+  const Time began = now();
+  const std::optional<Received> got = co_await result_before(
+      request_messages(queue, {9s, kLong, 3}), client_.wait(1ms * random_.below(500)));
+  if (got) co_return co_await take(queue, *got);
+  co_await client_.wait(300ms);
+  (void)queue.delivered({}, {.span = {began, now()}, .via = -1, .text = {}});
+  (void)co_await send();
 }
 
 Task<void> Family::idle(Queue& queue) {

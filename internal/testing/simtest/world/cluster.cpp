@@ -84,7 +84,8 @@ struct Cluster::Process {
   bool stops = false;
 };
 
-Cluster::Cluster(const sim::Plan& run_plan, bool echo_log) : plan(run_plan) {
+Cluster::Cluster(const sim::Plan& run_plan, Defect defect, bool echo_log)
+    : plan(run_plan), defect_(defect) {
   sim::Rng sqlite_random = sim.stream("sqlite");
   sqlite::reseed_randomness(sqlite_random);
   bucket.lifecycle = "";
@@ -122,6 +123,11 @@ std::shared_ptr<Cluster::Process> Cluster::make_process(int node, Env& env) {
   node::NodeOptions options;
   options.release.feature_level = member(node).feature_level;
   if (plan.option("knobs", 0) != 0) draw_knobs(sim, config, options);
+  options.wrap_dead_letter_target = std::bind_front(plant_in_dead_letters, defect_);
+  options.on_freeing = [this, node](const TopicPartition& id, Offset below) {
+    freeing.before_freeing(machine(node).component<Process>().node, machine(node).disk(), id, below,
+                           sim.now());
+  };
   auto process = std::make_shared<Process>(env, config, std::move(options), disks());
   process->tasks.spawn("start", run(*process, node));
   return process;
@@ -160,8 +166,10 @@ bool Cluster::is_stopping(int node) const {
 
 void Cluster::on_down(int node) {
   member(node).in_rotation = false;
+  if (const std::string why = check_padding(machine(node).disk(), judge.reach); !why.empty())
+    judge.fail(cat('n', node, ": ", why));
   const auto& exit = machine(node).last_exit();
-  if (!exit) return;
+  if (!exit || (exit->code == kExitSyncFailed && suffers(kDiskErrors))) return;
   if (exit->code == kExitRemoved && member(node).leaves) {
     member(node).joined = false;
   } else {
@@ -180,6 +188,12 @@ std::vector<int> Cluster::joined() const {
     if (each.joined) nodes.push_back(each.machine->id());
   }
   return nodes;
+}
+
+bool Cluster::suffers(Cause cause) const {
+  return std::ranges::any_of(judge.incidents, [&](const Incident& fault) {
+    return fault.cause == cause && fault.span.to == Time::max();
+  });
 }
 
 bool Cluster::serves() const {
@@ -219,6 +233,11 @@ void Cluster::observe() {
     if (incident.span.to == Time::max()) note_partitions(incident);
   }
   note_owners();
+  if (sim.now() < watched_at_ + 500ms) return;
+  watched_at_ = sim.now();
+  for (const int node : joined()) {
+    if (is_ready(node)) freeing.look(machine(node).component<Process>().node, *newest_, sim.now());
+  }
 }
 
 void Cluster::note_owners() {

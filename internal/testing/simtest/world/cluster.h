@@ -8,7 +8,9 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
+#include "internal/testing/simtest/checks/freeing_watch.h"
 #include "internal/testing/simtest/checks/judge.h"
+#include "internal/testing/simtest/faults/defects.h"
 #include "pkg/async/task_group.h"
 #include "pkg/objstore/sim/bucket.h"
 #include "pkg/sim/machine.h"
@@ -30,7 +32,7 @@ class Cluster {
     std::size_t accepted_while_short = 0;  // bytes
   };
 
-  Cluster(const sim::Plan& plan, bool echo_log);
+  Cluster(const sim::Plan& plan, Defect defect, bool echo_log);
   Cluster(const Cluster&) = delete;
   ~Cluster();
 
@@ -58,6 +60,8 @@ class Cluster {
   Time has_owners_since(const std::string& topic) const;
 
   std::vector<int> joined() const;
+  // Whether a fault with that cause is in force.
+  bool suffers(Cause cause) const;
   // Whether a node is in rotation.
   bool serves() const;
   bool is_ready(int node) const;
@@ -81,6 +85,9 @@ class Cluster {
   sim::SimNet net{sim};
   Judge judge{[this] { return sim.now(); }};
   objstore::sim::Bucket bucket;
+  FreeingWatch freeing;
+  std::set<std::string> rotted;  // the directories in which a fault has damaged the consumer state
+  bool has_faults_to_come = true;
   std::vector<Member> members;       // the founders, and one more that may join
   bool all_disks_stay_full = false;  // so no record can be stored
   bool a_full_node_is_down = false;  // so an ordered topic may stop
@@ -96,10 +103,11 @@ class Cluster {
   void note_partitions(Incident& incident);
   void note_owners();
 
+  const Defect defect_;
   const int founders_ = static_cast<int>(plan.option("nodes", 3));
   sim::Machine store_{sim, net, 8, "s3"}, clients_{sim, net, 9, "clients"};
   metastore::ViewPtr newest_;
-  Time healthy_since_{0};
+  Time healthy_since_{0}, watched_at_{0};
   std::map<std::string, Time> lacked_owner_at_;  // by topic
 };
 

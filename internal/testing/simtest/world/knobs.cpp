@@ -193,20 +193,6 @@ Knobs draw_fanout_knobs(const sim::Sim& sim) {
   return k;
 }
 
-Knobs draw_retry_knobs(const sim::Sim& sim, bool alone) {
-  Knobs k = draw_knobs(sim, !alone, !alone, true, alone ? 0 : 3);
-  k.max_deliveries = static_cast<std::uint32_t>(sim.stream("retry knobs").range(1, 4));
-  k.pauses_moves = false;
-  k.producers = 1;
-  k.consumers = 3;
-  k.message_bytes_max = 200;
-  k.dispatch.plan.batch_records_max = std::max<std::size_t>(7, k.dispatch.plan.batch_records_max);
-  k.text = cat("retries; nodes ", k.nodes, ", max deliveries ", k.max_deliveries,
-               ", idle logs close after ", k.config.storage.idle_log_eviction_ms, " ms",
-               k.reroutes ? ", reroutes" : "");
-  return k;
-}
-
 Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan) {
   Rng r = sim.stream("replication knobs");
   Knobs k = draw_knobs(sim, true, false, true, static_cast<int>(plan.option("nodes", 3)));

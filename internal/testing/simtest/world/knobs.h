@@ -32,7 +32,6 @@ struct Knobs {
   bool recovery = false;  // the scenario "recovery": fixed topics, and one accident
   bool fanout = false;    // the scenario "fanout": parents and children instead of the usual topics
   bool resets = false;    // the operator resets lost partitions instead of deleting their topics
-  std::uint32_t max_deliveries = 0;  // of the topics of the scenario "retries"; otherwise 0
   std::uint32_t replication_factor =
       1;  // of all topics; above 1 only in the scenario "replication"
   std::uint32_t min_in_sync = 1;
@@ -53,8 +52,6 @@ Knobs draw_load_knobs(const sim::Sim& sim);
 Knobs draw_recovery_knobs(const sim::Sim& sim);
 // For the scenario "fanout": a quick cluster with moves, small batches and frequent retention.
 Knobs draw_fanout_knobs(const sim::Sim& sim);
-// For the scenario "retries": a single node if `alone`, and otherwise a quick cluster with moves.
-Knobs draw_retry_knobs(const sim::Sim& sim, bool alone);
 // For the scenario "replication": a quick cluster with small segments, and the plan's replica
 // counts.
 Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan);

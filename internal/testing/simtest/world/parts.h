@@ -15,8 +15,6 @@
 #include "internal/node/node.h"
 #include "internal/testing/simtest/checks/fsck_check.h"
 #include "internal/testing/simtest/checks/ownership.h"
-#include "internal/testing/simtest/features/order_oracle.h"
-#include "internal/testing/simtest/features/queue_oracle.h"
 #include "internal/testing/simtest/world/knobs.h"
 #include "internal/testing/simtest/world/world.h"
 #include "pkg/async/task_group.h"
@@ -37,16 +35,9 @@ inline constexpr std::uint32_t kRecoveryTopics = 2;
 // Clients use the first kFanoutClientTopics of them.
 inline constexpr const char* kFanoutTopics[] = {"orders", "short", "feed", "mirror", "later"};
 inline constexpr std::uint32_t kFanoutClientTopics = 3;
-// The topics of the scenario "retries": two that clients use, their dead-letter topic, and those of
-// QueueOracle.
-inline constexpr const char* kDeadLetterTopic = "dead";
-inline constexpr const char* kRetryTopics[] = {"orders",       "clicks",       kDeadLetterTopic,
-                                               kRedrivenTopic, kRedriveSource, kPurgedTopic};
-inline constexpr std::uint32_t kRetryClientTopics = 2;
 // The topics of the scenario "replication": three that clients use, and a child of the first.
 inline constexpr const char* kReplicationTopics[] = {"orders", "short", "clicks", "feed"};
 inline constexpr std::uint32_t kReplicationClientTopics = 3;
-inline constexpr const char* kOrderedTopic = "ledger";  // of the scenario "ordered"
 
 // The range of clock rates in runs with moves. Any two clocks differ by less than a factor of two.
 inline constexpr sim::Ppm kSlowestClock = 700'000, kFastestClock = 1'350'000;
@@ -74,7 +65,6 @@ enum class Phase { faults, calm, read_back };
 class App;
 class FanoutWatch;
 class ReplicaWatch;
-class RetryOracle;
 class StoreWatch;
 
 // Owns the machines, the network and the oracle. Survives every crash.
@@ -206,16 +196,9 @@ class World {
   // Waits until the children have caught up, and checks their copies.
   void check_copies();
 
-  // ---- retries and dead letters (retries.cpp)
-  void check_dead_letters();
-
   // ---- replicated topics (replication.cpp)
   void watch_replicas();
   bool await_replicas();
-  // ---- the ordered topic (ordered.cpp)
-  // Sends and consumes what is left.
-  bool await_ordered();
-  void check_order(const std::string& why);
   // ---- moves of replicas (replica_moves.cpp)
   // Lifts the pauses that the operator has left.
   bool release_replica_moves();
@@ -307,7 +290,6 @@ class World {
   sim::Machine& machine(int node) { return *machines_[static_cast<std::size_t>(node)]; }
   std::span<const char* const> topic_names() const {
     if (knobs_.fanout) return kFanoutTopics;
-    if (knobs_.max_deliveries != 0) return kRetryTopics;
     if (replicas_) return kReplicationTopics;
     return kTopics;
   }
@@ -374,12 +356,8 @@ class World {
   sim::Reach reach_;
   std::optional<FsckCheck> fsck_;           // see runs_fsck()
   std::shared_ptr<FanoutWatch> fanout_;     // null outside the scenario "fanout"
-  std::shared_ptr<RetryOracle> retries_;    // null outside the scenario "retries"
-  std::shared_ptr<QueueOracle> queues_;     // likewise
   std::shared_ptr<ReplicaWatch> replicas_;  // null outside the scenario "replication"
   std::shared_ptr<StoreWatch> store_;       // null outside the scenario "tiering"
-  std::unique_ptr<OrderOracle> order_;      // null outside the scenario "ordered"
-  std::set<int> stopped_cleanly_;           // nodes whose process is idle after a clean stop
   bool check_crashes_ = true;               // fsck checks each node that goes down
   Rng operator_random_;
   Phase phase_ = Phase::faults;
@@ -389,15 +367,9 @@ class World {
   std::set<int> wiped_;             // the nodes that lost their disks
   std::string wiped_disk_;          // the contents of the last one's disk.id
   std::set<int> consumers_rotted_;  // the nodes that have not restarted since
-  struct RottedLeases {
-    int node = 0;
-    std::string path;
-    Bytes contents;  // just after the damage
-  };
-  std::vector<RottedLeases> rotted_leases_;
-  std::set<int> damaged_;  // the nodes whose disks lost a part of their data
-  std::set<int> off_;      // machines that do not boot by themselves
-  std::set<int> former_;   // running members of an epoch that has ended
+  std::set<int> damaged_;           // the nodes whose disks lost a part of their data
+  std::set<int> off_;               // machines that do not boot by themselves
+  std::set<int> former_;            // running members of an epoch that has ended
   // The disks of nodes that stay off. The operator salvages them offline.
   std::vector<std::unique_ptr<sim::SimFs>> retired_disks_;
   int command_crashes_ = 0;
@@ -542,7 +514,6 @@ class App {
   void check_lag();
   void each_owned(const std::function<void(const LogName&, const delivery::DeliveryStats*)>& look);
   void start_read_back();
-  Task<bool> finish_ordered();
   // Returns true if the node's state may be read.
   bool started() const { return ready_ && !stopping_; }
   // A node that is stopping still commits.
@@ -595,16 +566,6 @@ class App {
   Task<bool> work_on_jobs(FairRun& run);
   std::vector<Offset> ends_of_jobs(FairRun& run);
 
-  // These are in ordered.cpp.
-  void start_ordered_workload();
-  // Returns null once the faults are over.
-  Task<metastore::TopicRowPtr> ordered_topic();
-  Task<void> ordered_producer(std::uint32_t index);
-  Task<void> send_ordered(Rng& random, Topic topic, std::vector<OrderOracle::Name> names);
-  Task<void> ordered_consumer(std::uint32_t index);
-  Task<void> consume_ordered(Rng& random, Topic topic);
-  Task<bool> settle_ordered(Topic topic, api::LeasedMessage message, Settlement how);
-
   Task<void> replication_operator();
   Task<void> tiering_operator();
   Task<void> replica_mover();
@@ -615,22 +576,7 @@ class App {
   Task<void> pause_workload();
   Task<void> pause_or_throttle(Rng& random);
   std::optional<metastore::Command> draw_pause(Rng& random);
-  Task<void> make_topic(const char* name, std::uint32_t partitions,
-                        metastore::RetryPatch retries = {});
-  Task<void> make_retry_topics();
-  // These are in queue_workload.cpp.
-  Task<void> make_queue_topics();
-  Task<void> queue_producer();
-  Task<void> queue_consumer();
-  Task<void> queue_operator();
-  Task<void> message_operator();
-  Task<void> pause_topic(std::string topic, bool paused);
-  Task<bool> consume_queue(Rng& random, Topic topic, bool drain);
-  // Starts a redrive if there are dead letters and none is running.
-  Task<void> redrive_dead_letters(messages::RedriveRequest request);
-  void start_retry_workload();
-  Task<bool> consume_and_fail(Rng& random, Topic topic, bool drain);
-  Task<void> react(Rng& random, LogName log, api::LeasedMessage message, bool drain);
+  Task<void> make_topic(const char* name, std::uint32_t partitions);
   const char* draw_topic(Rng& random) const;
   // Checks that a request was not refused as invalid. That would be a bug in the workload, and
   // would leave the operation untested.

@@ -129,24 +129,6 @@ std::vector<std::string> disk_marks() {
           "disks: full during a move"};
 }
 
-std::vector<std::string> retry_marks() {
-  return {"retries: dead letter",
-          "retries: duplicate dead letter",
-          "retries: nack with a delay",
-          "queue: delayed message delivered",
-          "queue: redriven message delivered",
-          "queue: late ack",
-          "queue: message deleted",
-          "queue: message rescheduled",
-          "queue: search uncertain",
-          "queue: purge",
-          "queue: purge refused",
-          "lease left to expire",
-          "partition moved",
-          "power cuts",
-          "fault: clean_restart"};
-}
-
 std::vector<std::string> plan_marks() {
   return {"plans: executed",
           "plans: retargeted",
@@ -363,44 +345,18 @@ sim::Plan fanout_plan_of(std::uint64_t seed) {
   return plan;
 }
 
-// No fault destroys a disk, so no message may be lost. A third of the runs have no crashes and no
-// disk errors, so their delivery counts must be exact across moves and clean restarts.
-sim::Plan retries_plan_of(std::uint64_t seed) {
-  constexpr std::int64_t kSeconds = 15;
-  const bool alone = seed % 4 == 0;
-  sim::PlanShape shape;
-  shape.scenario = kRetriesScenario;
-  shape.nodes = {0, 1, 2};
-  shape.duration_ms = (kSeconds - 1) * 1000;
-  shape.faults_max = 10;
-  shape.kinds = {{"clean_restart", 3, 0}, {"slow_disk", 1, 300}};
-  const auto add = [&](std::initializer_list<sim::FaultKind> kinds) {
-    shape.kinds.insert(shape.kinds.end(), kinds);
-  };
-  if (!alone) {
-    add({{"isolate", 1, 3'000}, {"one_way", 1, 3'000}, {"resets", 2, 3}, {"pause", 1, 2'000}});
-  }
-  if (seed % 3 != 0) add({{"power_cut", 3, 0}, {"kill9", 2, 0}, {"cut_at_call", 4, 120}});
-  if (seed % 3 != 0 && !alone) add({{"fail_during_freeze", 3, 1'199}, {"source_away", 1, 43}});
-  if (seed % 3 == 2) {
-    add({{"eio_write", 1, 20},
-         {"eio_sync", 1, 20},
-         {"eio_read", 1, 20},
-         {"partition_refuses", 3, 3'000},
-         {"disk_full", 1, 20'000}});
-  }
-  sim::Plan plan = sim::draw_plan(shape, seed);
-  prepare_for_faults(plan);
-  if (alone) plan.options["alone"] = 1;
-  if (sim::derive(seed, "fair") % 4 == 0) plan.options["fair"] = 1;
-  plan.options["seconds"] = kSeconds;
-  plan.options["founded"] = 1;
-  plan.options["last_stop"] = 0;
-  return plan;
+namespace {
+
+std::vector<ScenarioInfo> with_swarm(std::vector<ScenarioInfo> all) {
+  for (const std::string_view name : swarm_scenarios())
+    all.push_back({name, std::bind_front(swarm_plan_of, name)});
+  return all;
 }
 
+}  // namespace
+
 const std::vector<ScenarioInfo>& scenarios() {
-  static const std::vector<ScenarioInfo> all{
+  static const std::vector<ScenarioInfo> all = with_swarm({
       {"single-node", plan_of},
       {kClusterScenario, cluster_plan_of},
       {kMembersScenario, members_plan_of},
@@ -408,22 +364,16 @@ const std::vector<ScenarioInfo>& scenarios() {
       {kRecoveryScenario, recovery_plan_of},
       {kDisksScenario, disks_plan_of},
       {kFanoutScenario, fanout_plan_of},
-      {kRetriesScenario, retries_plan_of},
       {kPlansScenario, plans_plan_of},
       {kReplicationScenario, replication_plan_of},
       {kLastingScenario, lasting_plan_of},
       {kFairnessScenario, fairness_plan_of},
-      {kClocksScenario, clocks_plan_of},
-      {kLeasesScenario, leases_plan_of},
-      {kFreeingScenario, freeing_plan_of},
-      {kSwarmScenario, swarm_plan_of},
       {kVerdictsScenario, verdicts_plan_of},
       {kCongestionScenario, congestion_plan_of},
-      {kOrderedScenario, ordered_plan_of},
       {kTieringScenario, tiering_plan_of},
       {kStallsScenario, stalls_plan_of},
       {kWalkScenario, [](std::uint64_t seed) { return walk_plan(seed); }},
-  };
+  });
   return all;
 }
 
@@ -448,17 +398,12 @@ std::vector<std::string> required_marks(std::string_view scenario) {
   if (scenario == kRecoveryScenario) return recovery_marks();
   if (scenario == kLastingScenario) return lasting_marks();
   if (scenario == kFairnessScenario) return fairness_marks();
-  if (scenario == kClocksScenario) return clocks_marks();
-  if (scenario == kLeasesScenario) return leases_marks();
-  if (scenario == kFreeingScenario) return freeing_marks();
-  if (scenario == kSwarmScenario) return swarm_marks();
+  if (std::ranges::count(swarm_scenarios(), scenario) > 0) return swarm_marks(scenario);
   if (scenario == kVerdictsScenario) return verdicts_marks();
   if (scenario == kCongestionScenario) return congestion_marks();
-  if (scenario == kOrderedScenario) return ordered_marks();
   if (scenario == kDisksScenario) return disk_marks();
   if (scenario == kStallsScenario) return stalls_marks();
   if (scenario == kFanoutScenario) return fanout_marks();
-  if (scenario == kRetriesScenario) return retry_marks();
   if (scenario == kPlansScenario) return plan_marks();
   if (scenario == kReplicationScenario) return replication_marks();
   if (scenario == kTieringScenario) return tiering_marks();

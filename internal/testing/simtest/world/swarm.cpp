@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 
 class Run {
  public:
-  Run(const sim::Plan& plan, bool echo_log) : cluster_(plan, echo_log) {
+  Run(const sim::Plan& plan, Defect defect, bool echo_log) : cluster_(plan, defect, echo_log) {
     for (int i = 0; i < plan.option("families", 1); ++i)
       families_.emplace_back(cluster_, i, phase_);
   }
@@ -51,9 +51,9 @@ Task<void> Run::direct() {
   });
   phase_ = Phase::healed;
   co_await await_families(Phase::healed);
-  std::vector<const Queue*> queues;
-  for (const Family& family : families_) {
-    for (const Queue& queue : family.queues()) queues.push_back(&queue);
+  std::vector<Queue*> queues;
+  for (Family& family : families_) {
+    for (Queue& queue : family.queues()) queues.push_back(&queue);
   }
   co_await check_idle_cluster(cluster_, client_, queues);
   co_await operator_.restart_at_end();
@@ -81,10 +81,16 @@ RunResult Run::run(const sim::RunRequest& request) {
   return result;
 }
 
-void draw_family(sim::Plan& plan, int family) {
+bool favours(const Preset& preset, std::string_view line) {
+  return std::ranges::count(preset.favourites, line) > 0;
+}
+
+void draw_family(sim::Plan& plan, const Preset& preset, int family) {
   sim::Rng random(sim::derive(plan.seed, "family", static_cast<std::uint64_t>(family)));
   const auto choose = [&](std::string_view prefix, std::string_view name, sim::Ppm odds) {
-    if (random.chance(odds)) plan.faults.push_back({0, cat(prefix, name), family});
+    std::string line = cat(prefix, name);
+    if (random.chance(favours(preset, line) ? 850'000 : odds))
+      plan.faults.push_back({0, std::move(line), family});
   };
   // Most families are plain, and some combine many settings and features.
   const bool is_rich = random.below(3) == 0;
@@ -100,15 +106,15 @@ void draw_family(sim::Plan& plan, int family) {
 }
 
 // A third of the seeds have only planned work. Half of those with peers end with a lasting fault.
-void draw_actions(sim::Plan& plan, sim::Rng& random) {
-  const bool has_peers = plan.option("nodes", 3) > 1;
+void draw_actions(sim::Plan& plan, const Preset& preset, sim::Rng& random) {
+  const bool has_peers = plan.option("nodes", 3) > 1, is_planned = plan.seed % 3 == 0;
   std::vector<std::string_view> kinds, lasting;
   for (const Operator::Action& action : Operator::actions()) {
-    if ((action.needs_peers && !has_peers) || (!action.is_planned && plan.seed % 3 == 0)) continue;
-    if (random.below(3) == 0 || action.name == "restart") kinds.push_back(action.name);
-    // Full disks have the most variants.
-    if (action.is_tolerated && has_peers)
-      lasting.insert(lasting.end(), action.name == "fill_all_disks" ? 6 : 1, action.name);
+    if ((action.needs_peers && !has_peers) || (!action.is_planned && is_planned)) continue;
+    if (random.below(3) == 0 || action.name == "restart")
+      kinds.insert(kinds.end(), action.weight, action.name);
+    if (favours(preset, action.name)) kinds.insert(kinds.end(), 5, action.name);
+    if (has_peers) lasting.insert(lasting.end(), action.lasting_weight, action.name);
   }
   const auto add = [&](std::int64_t at_ms, std::string kind) {
     const auto node = static_cast<int>(random.below(60));
@@ -119,19 +125,39 @@ void draw_actions(sim::Plan& plan, sim::Rng& random) {
   for (std::int64_t at_ms = 0;
        (at_ms += static_cast<std::int64_t>(random.range(2'000, 14'000))) < end_ms;)
     add(at_ms, std::string(kinds[random.below(kinds.size())]));
-  if (!lasting.empty() && random.below(2) == 0)
+  if (!lasting.empty() && random.below(8) < (is_planned ? 2U : 5U))
     add(end_ms, cat("lasting:", lasting[random.below(lasting.size())]));
+}
+
+// Whether only topics with the default copies tolerate the line's fault.
+bool needs_copies(const sim::Fault& line) {
+  return line.kind == "lose_disk" || line.kind == "rot_consumer_state" ||
+         line.kind.starts_with("lasting:");
+}
+
+const Preset& preset_of(std::string_view scenario) {
+  static const Preset kNone;
+  const auto preset = std::ranges::find(presets(), scenario, &Preset::name);
+  return preset != presets().end() ? *preset : kNone;
 }
 
 }  // namespace
 }  // namespace swarm
 
-RunResult run_swarm(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log) {
-  return swarm::Run(plan, echo_log).run(request);
+RunResult run_swarm(const sim::Plan& plan, const sim::RunRequest& request, Defect defect,
+                    bool echo_log) {
+  return swarm::Run(plan, defect, echo_log).run(request);
 }
 
-sim::Plan swarm_plan_of(std::uint64_t seed) {
-  sim::Rng random(sim::derive(seed, "swarm"));
+std::vector<std::string_view> swarm_scenarios() {
+  std::vector<std::string_view> names{kSwarmScenario};
+  for (const swarm::Preset& preset : swarm::presets()) names.push_back(preset.name);
+  return names;
+}
+
+sim::Plan swarm_plan_of(std::string_view scenario, std::uint64_t seed) {
+  const swarm::Preset& preset = swarm::preset_of(scenario);
+  sim::Rng random(sim::derive(seed, scenario));
   constexpr std::int64_t kNodes[] = {1, 3, 3, 3, 3, 3, 4, 5};
   sim::Plan plan{kSwarmScenario, seed, {{"families", 4}, {"seconds", 40}}, {}};
   plan.options["nodes"] = kNodes[random.below(std::size(kNodes))];
@@ -140,15 +166,16 @@ sim::Plan swarm_plan_of(std::uint64_t seed) {
   plan.options["old_members"] =
       random.below(6) == 0 ? static_cast<std::int64_t>(random.range(1, 3)) : 0;
   for (int family = 0; family < plan.option("families", 0); ++family)
-    swarm::draw_family(plan, family);
-  swarm::draw_actions(plan, random);
-  if (std::ranges::count(plan.faults, "lose_disk", &sim::Fault::kind) > 0)
+    swarm::draw_family(plan, preset, family);
+  swarm::draw_actions(plan, preset, random);
+  if (std::ranges::any_of(plan.faults, swarm::needs_copies))
     std::erase_if(plan.faults,
                   [](const sim::Fault& line) { return swarm::changes_copies(line.kind); });
   return plan;
 }
 
-std::vector<std::string> swarm_marks() {
+std::vector<std::string> swarm_marks(std::string_view scenario) {
+  if (scenario != kSwarmScenario) return swarm::preset_of(scenario).marks;
   std::vector<std::string> marks{"seen: a dead letter", "seen: a redriven message",
                                  "seen: a woken poll",  "seen: a salvaged message",
                                  "seen: a move",        "seen: a drain beside a lasting fault"};

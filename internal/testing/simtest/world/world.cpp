@@ -5,7 +5,6 @@
 #include "internal/testing/simtest/checks/replica_watch.h"
 #include "internal/testing/simtest/checks/store_watch.h"
 #include "internal/testing/simtest/faults/padding.h"
-#include "internal/testing/simtest/features/retry_oracle.h"
 #include "internal/testing/simtest/world/parts.h"
 #include "pkg/base/assert.h"
 #include "pkg/sqlite/database.h"
@@ -26,7 +25,6 @@ Knobs knobs_of(const sim::Plan& plan, const sim::Sim& sim) {
   if (plan.scenario == kWalkScenario) return walk_knobs(sim);
   if (plan.scenario == kRecoveryScenario) return draw_recovery_knobs(sim);
   if (plan.scenario == kFanoutScenario) return draw_fanout_knobs(sim);
-  if (plan.scenario == kRetriesScenario) return draw_retry_knobs(sim, plan.option("alone", 0) != 0);
   if (plan.scenario == kReplicationScenario) return draw_replication_knobs(sim, plan);
   const bool cluster = plan.scenario == kClusterScenario ||
                        (plan.scenario == kDisksScenario && plan.option("alone", 0) == 0);
@@ -106,11 +104,6 @@ World::World(const sim::Plan& plan, const sim::RunRequest& request, Defect defec
   expires_after_["short"] = short_retention();
   if (knobs_.fanout) watch_fanout();
   if (knobs_.replication_factor > 1) watch_replicas();
-  if (plan_.option("ordered", 0) != 0) order_ = std::make_unique<OrderOracle>();
-  if (knobs_.max_deliveries != 0) {
-    retries_ = std::make_shared<RetryOracle>(oracle_, knobs_.max_deliveries);
-    queues_ = std::make_shared<QueueOracle>(oracle_);
-  }
 }
 
 Config World::config_of(int node) const {
@@ -234,7 +227,6 @@ void World::read_back(const char* when) {
       return;
     again = moment().changes != changes;
   }
-  check_dead_letters();
   if (replicas_) replicas_->check_all();
   std::set<Incarnation> incarnations;
   for (const auto& row : machines_[0]->component<App>().topics()) {
@@ -381,8 +373,7 @@ RunResult World::run() {
   }
   // Lost data comes first: a decommission waits for such partitions, and for messages to them.
   if (give_up_lost_data() && (!replicas_ || release_replica_moves()) && end_decommission() &&
-      await_replicas() && await_ordered() && await_rebuilt_logs() && deliver_everything() &&
-      await_store()) {
+      await_replicas() && await_rebuilt_logs() && deliver_everything() && await_store()) {
     for (const auto& machine : present_) {
       reach_.hit("rerouted", machine->component<App>().node().dispatch_stats().rerouted);
     }
@@ -420,13 +411,9 @@ RunResult World::run() {
 }
 
 RunResult run(const sim::Plan& plan, const sim::RunRequest& request, Defect defect, bool echo_log) {
-  if (plan.scenario == kClocksScenario) return run_clocks(plan, request, echo_log);
   if (plan.scenario == kFairnessScenario) return run_tenants(plan, request, echo_log);
-  if (plan.scenario == kLeasesScenario) return run_leases(plan, request, echo_log);
-  if (plan.scenario == kFreeingScenario) return run_freeing(plan, request, echo_log);
-  if (plan.scenario == kSwarmScenario) return run_swarm(plan, request, echo_log);
+  if (plan.scenario == kSwarmScenario) return run_swarm(plan, request, defect, echo_log);
   if (plan.scenario == kVerdictsScenario) return run_verdicts(plan, request, echo_log);
-  if (plan.option("edges", 0) != 0) return run_order_edges(plan, request, echo_log);
   return World(plan, request, defect, echo_log).run();
 }
 

@@ -10,6 +10,7 @@
 //   4. Every log is read back: once as it is, once after a power cut, and once after a clean
 //      restart.
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -47,10 +48,6 @@ enum class Accident : std::uint8_t {
 // moves parent and child topics under faults.
 inline constexpr const char* kFanoutScenario = "fanout";
 
-// A single node, or three nodes with moves, whose consumers fail. The topics have a delivery limit
-// and a dead-letter topic.
-inline constexpr const char* kRetriesScenario = "retries";
-
 // A single node or a cluster, with two disks on each node. An operator moves partitions between the
 // disks of a node, drains disks and replaces them.
 inline constexpr const char* kDisksScenario = "disks";
@@ -84,21 +81,6 @@ sim::Plan fairness_plan_of(std::uint64_t seed);
 std::vector<std::string> fairness_marks();
 sim::Plan tenants_plan_of(std::uint64_t seed);  // three of its seeds in four
 
-// One node or three, with delays and retention, and one clock that is wrong for a while.
-inline constexpr const char* kClocksScenario = "clocks";
-sim::Plan clocks_plan_of(std::uint64_t seed);
-std::vector<std::string> clocks_marks();
-
-// One node or three, whose workers hold long jobs across planned changes and faults.
-inline constexpr const char* kLeasesScenario = "leases";
-sim::Plan leases_plan_of(std::uint64_t seed);
-std::vector<std::string> leases_marks();
-
-// One node or three, whose topics free their settled messages under planned changes and faults.
-inline constexpr const char* kFreeingScenario = "freeing";
-sim::Plan freeing_plan_of(std::uint64_t seed);
-std::vector<std::string> freeing_marks();
-
 // Three or five nodes, one of which is away with a copy while the owner frees the copy's offsets.
 inline constexpr const char* kVerdictsScenario = "verdicts";
 sim::Plan verdicts_plan_of(std::uint64_t seed);
@@ -107,8 +89,10 @@ std::vector<std::string> verdicts_marks();
 // One to five nodes, whose settings, operations and faults a seed draws together. One model judges
 // what the clients see through HTTP and SQS.
 inline constexpr const char* kSwarmScenario = "swarm";
-sim::Plan swarm_plan_of(std::uint64_t seed);
-std::vector<std::string> swarm_marks();
+// Returns that name, and those of its presets, which only change the odds.
+std::vector<std::string_view> swarm_scenarios();
+sim::Plan swarm_plan_of(std::string_view scenario, std::uint64_t seed);
+std::vector<std::string> swarm_marks(std::string_view scenario);
 // Returns the pairs of settings, operations and faults that have never met on one partition.
 std::vector<std::string> swarm_unmet_pairs(const sim::Reach& reach);
 
@@ -117,14 +101,7 @@ inline constexpr const char* kCongestionScenario = "congestion";
 sim::Plan congestion_plan_of(std::uint64_t seed);
 std::vector<std::string> congestion_marks();
 
-// Runs of "replication" with an ordered topic, whose promises OrderOracle checks.
-inline constexpr const char* kOrderedScenario = "ordered";
-sim::Plan ordered_plan_of(std::uint64_t seed);
-// Every fourth seed has this plan instead, in which order meets other features.
-sim::Plan order_edges_plan_of(std::uint64_t seed);
-std::vector<std::string> ordered_marks();
-
-// A run of "replication", "cluster", "fanout", "recovery" or "retries" in which an operator tiers
+// A run of "replication", "cluster", "fanout" or "recovery" in which an operator tiers
 // the topics, and a simulated S3 has faults. The option "tiering" turns that on.
 inline constexpr const char* kTieringScenario = "tiering";
 sim::Plan tiering_plan_of(std::uint64_t seed);
@@ -146,11 +123,10 @@ sim::Plan moves_plan_of(std::uint64_t seed);
 sim::Plan recovery_plan_of(std::uint64_t seed);
 sim::Plan disks_plan_of(std::uint64_t seed);
 sim::Plan fanout_plan_of(std::uint64_t seed);
-sim::Plan retries_plan_of(std::uint64_t seed);
 
 struct ScenarioInfo {
   std::string_view name;
-  sim::Plan (*plan_of)(std::uint64_t seed);
+  std::function<sim::Plan(std::uint64_t seed)> plan_of;
 };
 const std::vector<ScenarioInfo>& scenarios();
 // Returns null if no scenario has that name.
@@ -223,12 +199,9 @@ RunResult run(const sim::Plan& plan, const sim::RunRequest& request = {},
 std::vector<std::string> required_marks(std::string_view scenario);
 
 // What run() does for the plans that have a world of their own.
-RunResult run_clocks(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
-RunResult run_order_edges(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
-RunResult run_leases(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 RunResult run_tenants(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
-RunResult run_freeing(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
-RunResult run_swarm(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
+RunResult run_swarm(const sim::Plan& plan, const sim::RunRequest& request, Defect defect,
+                    bool echo_log);
 RunResult run_verdicts(const sim::Plan& plan, const sim::RunRequest& request, bool echo_log);
 
 }  // namespace narad::simtest

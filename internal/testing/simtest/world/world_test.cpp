@@ -114,17 +114,6 @@ TEST(FanoutWorld, UnderRandomFaults_ChildrenGetEveryRecordInOrderAndOnTime) {
   }
 }
 
-TEST(RetriesWorld, WithoutFaults_FailingMessagesAreDeadLetteredOnce) {
-  for (const std::uint64_t seed : {3U, 4U}) {  // a cluster with moves, and a single node
-    sim::Plan plan = retries_plan_of(seed);
-    plan.faults.clear();
-    const RunResult r = run(plan);
-    EXPECT_EQ(r.outcome.violation, "") << "seed " << seed << " (" << r.options << ")";
-    EXPECT_GT(r.outcome.reach.count("retries: dead letter"), 20u);
-    EXPECT_EQ(r.outcome.reach.count("retries: duplicate dead letter"), 0u);
-  }
-}
-
 TEST(ReplicationWorld, WithoutFaults_EverythingIsStoredOnceAndNoReplicaChanges) {
   sim::Plan plan = replication_plan_of(1);
   plan.faults.clear();

@@ -1,4 +1,4 @@
-#include "internal/testing/simtest/features/fanout_watch.h"
+#include "internal/testing/simtest/checks/fanout_watch.h"
 
 #include <algorithm>
 #include <limits>

@@ -1,4 +1,4 @@
-#include "internal/testing/simtest/features/fanout_oracle.h"
+#include "internal/testing/simtest/checks/fanout_oracle.h"
 
 #include <algorithm>
 #include <ranges>

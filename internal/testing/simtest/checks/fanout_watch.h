@@ -9,7 +9,7 @@
 
 #include "internal/cluster/metastore/state.h"
 #include "internal/storage/partitions/partitions.h"
-#include "internal/testing/simtest/features/fanout_oracle.h"
+#include "internal/testing/simtest/checks/fanout_oracle.h"
 
 namespace narad::node {
 class Node;

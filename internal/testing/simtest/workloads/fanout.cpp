@@ -1,7 +1,7 @@
 // The scenario "fanout": an operator who creates, attaches, detaches, grows and deletes parents and
 // children, and the connection between the World and its FanoutWatch.
+#include "internal/testing/simtest/checks/fanout_watch.h"
 #include "internal/testing/simtest/faults/disks.h"
-#include "internal/testing/simtest/features/fanout_watch.h"
 #include "internal/testing/simtest/world/parts.h"
 #include "pkg/async/timeout.h"
 

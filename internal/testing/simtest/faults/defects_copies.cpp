@@ -1,4 +1,5 @@
-// Planted bugs in fan-out: in the links that cursors see, and in their commits to children.
+// Planted bugs in the links that fan-out sees, and in the commits to children and dead-letter
+// topics.
 #include <algorithm>
 
 #include "internal/testing/simtest/faults/defects.h"
@@ -57,7 +58,36 @@ class DefectiveCopies final : public PassingTarget {
   const Defect defect_;
 };
 
+class DefectiveDeadLetters final : public PassingTarget {
+ public:
+  DefectiveDeadLetters(Defect defect, dispatch::CommitTarget& inner)
+      : PassingTarget(inner), defect_(defect) {}
+
+  Task<Result<CommitOutcome>> commit(TopicPartition partition, CommitBatch batch) override {
+    if (defect_ == Defect::dead_letter_left_out && batch.records.size() > 1) {
+      batch.records.pop_back();
+    }
+    if (defect_ == Defect::dead_letter_key_lost) {
+      Message message = *batch.records.back().message;
+      message.key.clear();
+      batch.records.back().message = std::make_shared<const Message>(std::move(message));
+    }
+    auto outcome = co_await inner_.commit(std::move(partition), std::move(batch));
+    if (!outcome && defect_ == Defect::dead_letter_acked_unsent) co_return CommitOutcome{};
+    co_return outcome;
+  }
+
+ private:
+  const Defect defect_;
+};
+
 }  // namespace
+
+std::unique_ptr<dispatch::CommitTarget> plant_in_dead_letters(Defect defect,
+                                                              dispatch::CommitTarget& inner) {
+  if (defect == Defect::none) return nullptr;
+  return std::make_unique<DefectiveDeadLetters>(defect, inner);
+}
 
 fanout::Hooks fanout_hooks(Defect defect) {
   fanout::Hooks hooks;

@@ -1,0 +1,66 @@
+// Family: its work while all disks stay full.
+#include <algorithm>
+
+#include "internal/testing/simtest/checks/last_checks.h"
+#include "internal/testing/simtest/workloads/family.h"
+
+namespace narad::simtest::swarm {
+
+using namespace std::chrono_literals;
+
+// Producers begin with a burst and keep trying. Consumers must still finish what has been
+// committed.
+Task<void> Family::work_on_full_disks() {
+  drains_ = true;
+  for (std::uint64_t left = chance(50) ? 20 : 0; left > 0; --left) (void)co_await send();
+  for (const Time until = now() + 18s; now() < until;) {
+    (void)co_await send();
+    co_await client_.wait(1ms * random_.below(1'000));
+  }
+  for (Queue& queue : queues_) {
+    current_ = &queue;
+    if (!queue.settings().ordered || !cluster_.a_full_node_is_down)
+      co_await finish_committed(queue);
+  }
+  if (!cluster_.a_full_node_is_down) co_await await_freeing(top());
+  cluster_.judge.reach.hit("seen: work on full disks");
+}
+
+Task<void> Family::finish_committed(Queue& queue) {
+  for (std::optional<Patience> patience;;) {
+    co_await ack_all(queue);
+    std::vector<Job*> jobs = queue.deliverable();
+    std::erase_if(jobs, [](const Job* job) { return !job->place; });
+    if (jobs.empty() || queue.settings().key_rate_max > 0) co_return;
+    if (!patience) patience.emplace(cluster_, kSettlingTime);
+    if (co_await receive(queue, {1s, kLong, 200})) {
+      patience.reset();
+    } else if (!co_await patience->again()) {
+      const std::vector<Sighting> listed = co_await peek(queue);
+      const bool has_unseen_lease = std::ranges::count(listed, "leased", &Sighting::state) > 0;
+      co_return queue.broken(has_unseen_lease ? kNoUnknownLease : kProgress, *jobs.front(),
+                             "no consume gets it while the disks are full");
+    }
+  }
+}
+
+// A topic without a backlog gives its space back, unless a child, a window or an upload holds it.
+Task<void> Family::await_freeing(Queue& queue) {
+  const Settings& settings = queue.settings();
+  if (!settings.keep_acked || settings.window > 0s || queue.child() != nullptr ||
+      choices_.contains("set:local_retention_ms"))
+    co_return;
+  for (std::optional<Patience> patience;;) {
+    const std::string why = why_it_keeps_space(cluster_, queue);
+    if (why.empty())
+      co_return cluster_.judge.reach.hit("seen: freeing on full disks", patience ? 1 : 0);
+    if (!patience || co_await receive(queue, {0s, kLong, 200}))
+      patience.emplace(cluster_, kSettlingTime);
+    co_await ack_all(queue);
+    if (co_await patience->again()) continue;
+    if ((co_await peek(queue)).empty()) queue.fail(kProgress, "while the disks are full, " + why);
+    co_return;
+  }
+}
+
+}  // namespace narad::simtest::swarm
