@@ -464,9 +464,8 @@ bool Owner::check_delays(Nanos awake_since) {
 // The stalled disk may keep this node from learning that it was replaced. So it confirms no
 // settlement from its proposal on, until a current view shows that the proposal has failed.
 Task<void> Owner::resign_while_hung() {
-  bool proposed = false;
-  const auto seal = [this, &proposed] {
-    proposed = true;
+  const auto seal = [this] {
+    may_be_replaced_ = true;
     stored_leases_.seal();
   };
   for (Row row = current(); row; row = current()) {
@@ -474,8 +473,9 @@ Task<void> Owner::resign_while_hung() {
     if (hangs && co_await context_.resign(id_, row, "a write to its log does not return", seal))
       break;
     co_await sleep_for(context_.env, kRetryAfterFailure);
-    if (!proposed) break;
+    if (!may_be_replaced_) break;
     if (!co_await context_.metastore.barrier(kRetryAfterFailure)) continue;
+    may_be_replaced_ = false;
     if (current() && core_.handing() == Handing::no) stored_leases_.unseal();
     context_.partitions.wake_topic(id_.topic);
     break;

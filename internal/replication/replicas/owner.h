@@ -116,6 +116,7 @@ class Owner final : public storage::ReplicaRole,
   Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
   // Lets copies end and consumers settle their leases, and then holds commits, until
   // resume_serving().
+  Task<void> await_current_view();
   using Haste = storage::CopyGate::Haste;
   Task<void> suspend_serving(Haste haste);
   void resume_serving();
@@ -197,7 +198,8 @@ class Owner final : public storage::ReplicaRole,
   RaftIndex seen_version_{0};
   bool has_led_ = false;  // since the partition was opened, so its log is complete
   bool resigning_ = false;
-  bool seeking_space_ = false;  // resign_while_full() is running
+  bool may_be_replaced_ = false;  // by its resignation, whose outcome it has yet to learn
+  bool seeking_space_ = false;    // resign_while_full() is running
   bool withdrawing_ = false;
   bool changing_disks_ = false;
   std::unique_ptr<MoveProgress> move_;  // null until the partition first moves

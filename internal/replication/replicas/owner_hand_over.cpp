@@ -12,6 +12,8 @@ namespace {
 
 // How long consumers get to settle the leases that they hold.
 constexpr Nanos kLeaseSettling = std::chrono::milliseconds(500);
+// By then, a stalled node has left service, and one without a leader may serve what it has.
+constexpr Nanos kOutcomeWaitMax = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -42,7 +44,7 @@ Task<void> Owner::suspend_serving(Haste haste) {
 
 void Owner::resume_serving() {
   core_.set_handing(Handing::no);
-  if (current()) stored_leases_.unseal();
+  if (current() && !may_be_replaced_) stored_leases_.unseal();
   update();
   decide_.notify_all();
   progress_.notify_all();
@@ -74,6 +76,14 @@ bool Owner::is_quiet(const Assignment& row) const {
          leases_.has_begun() && (!leases_.is_awaited() || leases_.all_committed());
 }
 
+// A stalled disk or a change of leader can hide that a proposal was applied.
+Task<void> Owner::await_current_view() {
+  const Deadline deadline = Deadline::after(context_.env, kOutcomeWaitMax);
+  while (current() && !deadline.passed(context_.env) &&
+         !co_await context_.metastore.barrier(context_.options.silence))
+    co_await sleep_for(context_.env, context_.options.silence / 16);
+}
+
 Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {
   Env& env = context_.env;
   co_await suspend_serving(leave ? Haste::urgent : Haste::none);
@@ -89,7 +99,9 @@ Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave
         (for_all.passed(env) || core_.members_have_everything(*row, own_log()))) {
       const PartitionReplica& replica = core_.follower(*successor).replica;
       auto proposal = context_.propose(planned_hand_over(*row.view, id_, replica, leave));
-      (void)co_await with_timeout(env, context_.options.silence, std::move(proposal));
+      const auto outcome =
+          co_await with_timeout(env, context_.options.silence, std::move(proposal));
+      if (!leave && (!outcome || !*outcome)) co_await await_current_view();
       break;
     }
     (void)co_await progress_.wait_for((for_all.passed(env) ? deadline : for_all).left(env));

@@ -472,8 +472,8 @@ DeliveryStats Delivery::stats() {
   DeliveryStats out = me.counters;
   out.in_flight = me.table.in_flight_from(bounds.oldest);
   out.acked_ahead = me.table.acked_ahead();
-  out.delayed = me.table.delayed();
-  out.exhausted = me.table.exhausted();
+  out.delayed = me.table.delayed_from(bounds.oldest);
+  out.exhausted = me.table.exhausted_from(bounds.oldest);
   out.dead_lettered_total = me.table.dead_lettered_total();
   out.acked_total -= out.dead_lettered_total;
   out.frontier = me.table.frontier();

@@ -747,6 +747,17 @@ std::uint64_t LeaseTable::in_flight_from(Offset oldest) const {
   return count;
 }
 
+std::uint64_t LeaseTable::delayed_from(Offset oldest) const {
+  std::uint64_t count = delayed();
+  retries_.for_each({frontier_, oldest},
+                    [&count](Offset, const RetryIndex::Entry& gone) { count -= gone.due ? 1 : 0; });
+  return count;
+}
+
+std::uint64_t LeaseTable::exhausted_from(Offset oldest) const {
+  return exhausted() - (oldest > frontier_ ? exhausted_.count_in({frontier_, oldest}) : 0);
+}
+
 std::vector<Offset> LeaseTable::leased_in(OffsetRun range) const {
   std::vector<Offset> out;
   if (range.begin >= range.end || leases_.empty()) return out;

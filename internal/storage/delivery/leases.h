@@ -178,6 +178,9 @@ class LeaseTable {
   std::uint64_t in_flight_from(Offset oldest) const;
   bool has_leases() const { return !leases_.empty(); }
   std::uint64_t delayed() const { return retries_.delayed(); }
+  // These leave out the records below `oldest`, which the table drops only with the next consume.
+  std::uint64_t delayed_from(Offset oldest) const;
+  std::uint64_t exhausted_from(Offset oldest) const;
   // Returns when the last delay ends.
   std::optional<Nanos> last_due() const { return retries_.last_due(); }
   std::uint64_t exhausted() const { return exhausted_.size(); }

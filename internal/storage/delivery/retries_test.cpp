@@ -255,6 +255,18 @@ TEST_F(Retries, LeasesThatNoConsumerSaw_AreNoDeliveries) {
   EXPECT_EQ(one().deliveries, 1u);
 }
 
+TEST_F(Retries, RetentionDeletesWaitingRecords_TheyAreNoLongerCounted) {
+  open();
+  delivery->set_retry_rules({1});
+  log->commit(2);
+  const Lease snoozed = one(), failed = one();
+  (void)delivery->settle_many({SettleMode::release, seconds(600)}, {snoozed}, Nanos(0));
+  (void)delivery->settle_many(SettleMode::nack, {failed}, Nanos(0));
+  ASSERT_EQ(delivery->stats().delayed + delivery->stats().exhausted, 2U);
+  log->delete_below(2);
+  EXPECT_EQ(delivery->stats().delayed + delivery->stats().exhausted, 0U);
+}
+
 TEST_F(Retries, LastLeaseExpires_TheRecordIsOfferedUntilItIsConfirmed) {
   int announced = 0;
   config.on_exhausted = [&announced] { ++announced; };

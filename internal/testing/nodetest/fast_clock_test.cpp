@@ -80,6 +80,21 @@ TEST_F(FastClock, CorrectedJustBeforeACrash_WaitsEndOnTime) {
   expect_on_time();
 }
 
+TEST_F(FastClock, CommitAfterTheCorrectionKeepsTheFastTime_ItsCopyIsNotEarly) {
+  child = create_child("later", 120'000);
+  stay_off(3s, 4min);
+  accept(parent, 1);
+  c.sim.run_for(5s);
+  step(-4min);
+  c.sim.run_for(2s);
+  accept(parent, 1);
+  due = c.sim.now() + 2min;
+  c.sim.run_for(2s);
+  stay_off(3s);
+  c.sim.run_for(due - 3s - c.sim.now());
+  EXPECT_LE(received(child).size(), 1U);
+}
+
 TEST_F(FastClock, CorrectedDuringTheCommitOfADelayedMessage_ItsWaitEndsOnTime) {
   c.machine(1).disk().faults.sync_latency = 20ms;
   for (Nanos after = 0ms; after < 100ms; after += 10ms) {

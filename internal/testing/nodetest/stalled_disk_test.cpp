@@ -133,6 +133,45 @@ TEST_P(StalledDisk, NodeThatMayHaveBeenReplaced_ConfirmsNoAckThatIsLost) {
   }
 }
 
+TEST_P(StalledDisk, HandOverMeetsTheStall_ConfirmsNoAckThatIsLost) {
+  produce(well, used);
+  c.sim.run_for(1s);
+  const auto owner_of = [&](PartitionId p) {
+    return c.broker(well).view()->assignment("used", p)->owner_node;
+  };
+  PartitionId partition(0);
+  while (owner_of(partition) != cat("n", sick)) partition = PartitionId(partition.value() + 1);
+  const api::ConsumeRequest one{.topic = "used",
+                                .incarnation = used.incarnation,
+                                .partition = partition,
+                                .max = 1,
+                                .visibility = 1h};
+  const api::LeasedMessage job = c.on(sick, c.broker(sick).consume(one)).value().at(0);
+  c.sim.run_for(2s);
+  const auto settle = [&](int node, SettleMode mode) {
+    return c.on(node, c.broker(node).settle("used", used.incarnation, job.handle, mode));
+  };
+  const auto begin_move = [&] {
+    ASSERT_TRUE(c.on(well, c.admin(well).start_move({{"used", partition}, cat("n", well), {}})));
+    c.sim.run_for(200ms);
+  };
+  if (GetParam()) {  // only the metastore stalls, so the hand-over is proposed
+    begin_move();
+    stall("/data/metastore");
+  } else {  // the hand-over gives up after the owner has resigned
+    stall(c.running(sick).node.partitions().find_open({"used", partition})->directory);
+    ASSERT_TRUE(settle(sick, SettleMode::extend));
+    c.sim.run_for(800ms);
+    begin_move();
+    stall("/");
+  }
+  c.sim.run_for(3s);
+  const bool confirmed = settle(sick, SettleMode::ack).has_value();
+  ASSERT_TRUE(c.sim.run_until([&] { return owner_of(partition) != cat("n", sick); }, 20s));
+  c.sim.run_for(2s);
+  EXPECT_NE(confirmed, settle(well, SettleMode::ack).has_value());
+}
+
 TEST_P(StalledDisk, DiskReturnsBeforeTheMetadataIsCurrent_TheNodeLeasesNothingOfItsOwn) {
   produce(well, used);
   c.sim.run_for(1s);

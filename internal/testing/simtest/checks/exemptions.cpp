@@ -69,6 +69,9 @@ constexpr BreachRule kExemptions[] = {
     {"the wrong clock of a single node", "operate/one-copy.md",
      "it may deliver delayed messages early, and a start with a fast clock shortens running leases",
      kDelayHolds | kOfLeases, all, kLoneWrongClock, kReplicaOnPath, life, 0s},
+    {"a dead letter whose commit has failed", "work-queue.md",
+     "the ack succeeds, and the dead letter may still arrive", kSettlementHolds, all, kNodeFailure,
+     kReplicaOnPath, late_ack, 0s},
     {"a repeated carry", "operate/disks.md", "A crash meanwhile can duplicate them", kStoredOnce,
      without_window, kNodeFailure, kOwner, carry, 0s},
 };

@@ -88,6 +88,7 @@ struct Moment {
     consume,     // any consume of its topic
     unanswered,  // one that got no response
     overdue,     // one that took longer than the shortest lease
+    late_ack,    // one that may have met the attempt to store a dead letter
     sighting,    // the response that shows the broken promise
     life         // any time since its produce
   };

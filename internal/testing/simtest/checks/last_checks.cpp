@@ -32,6 +32,9 @@ Task<std::string> why_not_freed(Cluster& cluster, Client& client, Queue& queue) 
     co_return why_it_keeps_space(cluster, queue);
   if (settings.retention == kLong || settings.keep_acked.value_or(0s) > settings.retention)
     co_return "";
+  // After a wrong clock, a single node may wait for a day.
+  if (std::ranges::count(cluster.judge.incidents, kLoneWrongClock, &Incident::cause) > 0)
+    co_return "";
   const std::vector<Job*> jobs = queue.all();
   for (const Job* job : jobs | std::views::reverse) {
     if (!job->place) continue;
@@ -91,6 +94,10 @@ Task<void> check_idle_cluster(Cluster& cluster, Client& client, std::vector<Queu
     for (std::int64_t partition = 0; partition < queue->settings().partitions; ++partition) {
       const std::string target =
           cat("/v1/cluster/partitions/", queue->name(), '/', partition, "/verify");
+      if (!cluster.rotted.empty()) {  // the first verify finds the damage, and starts its repair
+        (void)co_await client.insist({"POST", target});
+        co_await client.wait(1s);
+      }
       const Reply reply = co_await client.insist({"POST", target});
       if (!reply.body["differences"].items().empty())
         cluster.judge.fail(cat(target, " gets ", reply.text));

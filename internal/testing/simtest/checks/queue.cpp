@@ -289,6 +289,12 @@ void Queue::lose_track(std::size_t number, bool owed) {
   ++strays_->doubts;
 }
 
+// A dead letter that is back in its source has lost the failure that made it one.
+Promise Queue::promise_of_ending(const Job& job) const {
+  if (job.ending == Ending::removed) return kRemovalHolds;
+  return job.ending == Ending::moved && dead_letters_ != nullptr ? kFailuresKept : kSettlementHolds;
+}
+
 Breach Queue::breach_of(Promise promise, const Job& job) const {
   Breach breach{promise, settings_.ordered, settings_.window > 0s};
   breach.first_has_window =

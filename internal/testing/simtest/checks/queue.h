@@ -162,6 +162,7 @@ class Queue {
 
   bool is_stray(std::size_t number) const { return strays_->owed.contains(number); }
   void lose_track(std::size_t number, bool owed);
+  Promise promise_of_ending(const Job& job) const;
   Breach breach_of(Promise promise, const Job& job) const;
   void broken(const Breach& breach, Job& job, const std::string& text);
 

@@ -21,7 +21,7 @@ std::vector<std::string> Queue::compare(const std::vector<Sighting>& listed, Spa
       compare_notes(*job, seen, span);
       continue;
     }
-    const Promise promise = job->ending == Ending::removed ? kRemovalHolds : kSettlementHolds;
+    const Promise promise = promise_of_ending(*job);
     differences.push_back({this, seen.number, promise, "it is listed as " + seen.state});
     // The source of a dead letter may take a moment to settle it.
     if (job->ending != Ending::moved && is_decided(differences.back(), span))

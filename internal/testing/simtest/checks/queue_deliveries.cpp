@@ -16,7 +16,12 @@ Job* Queue::take_dead_letter(Job& origin, Span span) {
     const Promise promise = origin.ending == Ending::none      ? kNoFailureAdded
                             : origin.ending == Ending::removed ? kRemovalHolds
                                                                : kSettlementHolds;
-    source_->broken(promise, origin, "it has become a dead letter");
+    Breach breach = source_->breach_of(promise, origin);
+    if (origin.ending == Ending::acked && source_->may_die(origin)) {
+      breach.path[name_] = UINT64_MAX;
+      breach.moments.push_back({Moment::Of::late_ack, origin.moments.back().span});
+    }
+    source_->broken(breach, origin, "it has become a dead letter");
     return nullptr;
   }
   Time since = origin.born;
@@ -84,7 +89,7 @@ bool Queue::check_delivery(Job& job, const Sighting& seen, const Response& respo
   if (job.lease && !job.is_held(at) && job.ending == Ending::none) ran_out(job);
   std::optional<Promise> promise;
   if (job.ending != Ending::none) {
-    promise = job.ending == Ending::removed ? kRemovalHolds : kSettlementHolds;
+    promise = promise_of_ending(job);
   } else if (job.lease) {
     promise = kLeaseHolds;
   } else if (job.rejected) {

@@ -84,6 +84,12 @@ bool Family::uses(std::string_view feature, unsigned percent) {
   return true;
 }
 
+Time Family::longest_delay(const Queue& queue) {
+  const bool expires = queue.settings().retention < kLong ||
+                       (queue.child() != nullptr && queue.child()->settings().retention < kLong);
+  return expires ? 6s : kLong;
+}
+
 Job* Family::pick(Queue& queue, const std::function<bool(const Job&)>& test) {
   std::vector<Job*> jobs = queue.open();
   std::erase_if(jobs, [&](const Job* job) { return !test(*job); });

@@ -63,10 +63,9 @@ class Family {
   T one_of(const std::vector<T>& values) {
     return values[random_.below(values.size())];
   }
-  // Returns a delay that does not end during the run, if the topic's retention allows one.
-  Time longest_delay(const Queue& queue) const {
-    return queue.settings().retention < kLong ? std::chrono::seconds(6) : kLong;
-  }
+  // Returns a delay that does not end during the run, if the retention of the topic and its child
+  // allows one.
+  static Time longest_delay(const Queue& queue);
   Job* pick(Queue& queue, const std::function<bool(const Job&)>& test);
   Time now() const { return cluster_.sim.now(); }
   static std::string in_ms(Time length) { return cat(length / std::chrono::milliseconds(1), "ms"); }
