@@ -158,14 +158,46 @@ TEST_F(QueueModel, AckedMessageReturns_OnlyACrashOfItsOwnerSoonAfterTheAckExcuse
   }
 }
 
+TEST_F(QueueModel, RecordOfAnOpenMessageGoes_IsAViolation) {
+  begin();
+  queue.removed({now, {0, 1}});
+  EXPECT_EQ(judge.violation(), "");
+  queue.removed({now, {0, 2}});
+  EXPECT_THAT(judge.violation(), HasSubstr("removed early: message 1"));
+}
+
+TEST_F(QueueModel, AckedRecordGoesWithinTheWindow_IsAViolation) {
+  Settings settings;
+  settings.keep_acked = 0s;
+  settings.window = 30s;
+  for (const Time age : {29s, 20s}) {
+    Queue windowed(judge, "jobs", settings);
+    windowed.accepted(content(1), response(202));
+    (void)windowed.delivered({sighting(1)}, response(200));
+    windowed.settled(*windowed.open().front(), {"ack"}, response(204));
+    windowed.removed({now + age, {0, 2}});
+    EXPECT_EQ(judge.violation().empty(), age == 29s) << judge.violation();
+  }
+}
+
+TEST_F(QueueModel, ConcurrentPeekLacksAMessage_IsAViolationIfThatWasSeenBefore) {
+  begin();
+  settle({"release"});
+  queue.compare_concurrent({}, {now - 1s, now});
+  EXPECT_EQ(judge.violation(), "");
+  queue.compare_concurrent({}, {now + 1s, now + 2s});
+  EXPECT_THAT(judge.violation(), HasSubstr("missing from a peek: message 1"));
+}
+
 TEST(Exemptions, EachRow_QuotesTheManualAndNeedsAFault) {
   for (const BreachRule& rule : exemptions()) {
     std::ifstream page(cat("docs/", rule.page));
     EXPECT_THAT(std::string(std::istreambuf_iterator<char>(page), {}), HasSubstr(rule.sentence));
     EXPECT_NE(rule.causes, 0U) << rule.name;
-    EXPECT_EQ(rule.causes & kOrderlyStop, 0U) << rule.name;
-    EXPECT_EQ(rule.promises & (kNotLost | kNotAltered | kDelayHolds | kOrderHolds), 0U)
-        << rule.name;
+    // safe-to-stop refuses the stop of a replica that a partition needs.
+    EXPECT_TRUE((rule.causes & kOrderlyStop) == 0 || rule.roles == BreachRule::kNeededOnPath) << rule.name;
+    EXPECT_TRUE((rule.promises & kDelayHolds) == 0 || rule.causes == kLoneWrongClock) << rule.name;
+    EXPECT_EQ(rule.promises & (kNotLost | kNotAltered | kOrderHolds | kKeptForItsTime), 0U) << rule.name;
   }
 }
 
