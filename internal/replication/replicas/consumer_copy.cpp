@@ -167,7 +167,11 @@ Result<void> ConsumerCopyWriter::store_acks(const delivery::ConsumerPositions& p
   NARAD_TRY(const bool journal, exists(fs_, join_path(directory_, delivery::kJournalFileName)));
   const bool durable = !std::exchange(acks_, std::move(opened.files)) && !journal;
   if (durable && opened.positions == positions && opened.report.unreadable.empty()) return ok();
-  return acks_->snapshot(positions);
+  NARAD_TRY(acks_->snapshot(positions));
+  // Only a later ack would replace a damaged journal. Proof: the snapshot has all that it can tell.
+  if (journal && !opened.report.unreadable.empty())
+    return fs_.remove(join_path(directory_, delivery::kJournalFileName));
+  return ok();
 }
 
 // As on the owner, acks alone do not rewrite the history. A copy may be old when it arrives, so its

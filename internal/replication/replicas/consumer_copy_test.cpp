@@ -113,6 +113,19 @@ TEST_F(CopiedConsumers, OldCopy_DelaysCountFromWhenItWasTaken) {
   EXPECT_EQ(stored(UnixMillis(61'400)).history.counts[0].wait_ms, 100u);
 }
 
+TEST_F(WrittenCopies, JournalIsDamaged_AnOfferRepairsIt) {
+  for (const std::uint64_t end : {10, 20, 30}) {
+    ack_below(end);
+    ASSERT_TRUE(write());
+  }
+  ASSERT_TRUE(
+      fs.corrupt(directory + "/consumer.acks", delivery::kConsumerHeaderBytes + 4, std::byte{1}));
+  for (const bool is_damaged : {true, false}) {
+    const auto offer = offer_consumers(fs, directory, topic, Offset(1000), UnixMillis(61'000));
+    EXPECT_EQ(offer.value().was_damaged, is_damaged);
+  }
+}
+
 TEST_F(CopiedConsumers, DamagedForeignOrWithAPathAsChild_IsRefused) {
   const std::string bytes = encode_consumer_copy(copy, topic);
   const auto code = [](std::string_view text, Incarnation of) {

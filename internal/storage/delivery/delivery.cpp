@@ -393,6 +393,7 @@ LongestDue Delivery::longest_due(bool only_ready) {
 }
 
 std::vector<SeenConsumer> Delivery::holders() {
+  expire_below(state_->source->bounds().oldest);
   state_->table.expire(state_->now());
   return state_->table.holders().list(state_->now());
 }

@@ -258,13 +258,16 @@ TEST_F(Retries, LeasesThatNoConsumerSaw_AreNoDeliveries) {
 TEST_F(Retries, RetentionDeletesWaitingRecords_TheyAreNoLongerCounted) {
   open();
   delivery->set_retry_rules({1});
-  log->commit(2);
+  log->commit(3);
+  options.holder = std::make_shared<const Holder>();
+  (void)one();
   const Lease snoozed = one(), failed = one();
   (void)delivery->settle_many({SettleMode::release, seconds(600)}, {snoozed}, Nanos(0));
   (void)delivery->settle_many(SettleMode::nack, {failed}, Nanos(0));
   ASSERT_EQ(delivery->stats().delayed + delivery->stats().exhausted, 2U);
-  log->delete_below(2);
+  log->delete_below(3);
   EXPECT_EQ(delivery->stats().delayed + delivery->stats().exhausted, 0U);
+  EXPECT_EQ(delivery->holders().at(0).in_flight, 0U);
 }
 
 TEST_F(Retries, LastLeaseExpires_TheRecordIsOfferedUntilItIsConfirmed) {

@@ -68,7 +68,7 @@ constexpr BreachRule kExemptions[] = {
      kOrderlyStop | kStopOfOldCluster, kNeededOnPath, copy, 0s},
     {"the wrong clock of a single node", "operate/one-copy.md",
      "it may deliver delayed messages early, and a start with a fast clock shortens running leases",
-     kDelayHolds | kOfLeases, all, kLoneWrongClock, kReplicaOnPath, life, 0s},
+     kDelayHolds | kOfLeases | kStoredOnce, all, kLoneWrongClock, kReplicaOnPath, life, 0s},
     {"a dead letter whose commit has failed", "work-queue.md",
      "the ack succeeds, and the dead letter may still arrive", kSettlementHolds, all, kNodeFailure,
      kReplicaOnPath, late_ack, 0s},

@@ -125,8 +125,13 @@ void Queue::rescheduled(Job& job, Time delay, bool force, const Response& respon
       settings_.deliveries_max > 0 && job.failures_max >= settings_.deliveries_max;
   if (response.status == 204 && is_refused) return broken(kLeaseHolds, job, "it was rescheduled");
   if (response.status == 204) return end_lease(job, response.span.plus(delay));
+  if (response.text.find("retention deletes") != std::string::npos && !is_expiring(job))
+    return broken(kWaitHolds, job, response.text);
   if (response.status != 409) return broken(kTrueResponse, job, response.text);
-  if (!is_refused && !is_exhausted) broken(kNoUnknownLease, job, response.text);
+  // A consume that has stopped waiting for a node may still be giving its leases back.
+  const bool may_be_revoking = std::ranges::any_of(
+      consumes_, [&](const Moment& consume) { return consume.span.to + 1s > response.span.from; });
+  if (!is_refused && !is_exhausted && !may_be_revoking) broken(kNoUnknownLease, job, response.text);
 }
 
 void Queue::purged(const Response& response) {

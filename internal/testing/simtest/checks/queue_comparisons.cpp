@@ -125,8 +125,13 @@ std::string Queue::compare(const Counts& counts, Span span, const std::string* k
   std::vector<unsigned> allowed;
   for (const Job* job : open()) {
     // A lease need not expire while no consumer uses its partition.
-    if (key == nullptr || *key == job->content.key)
-      allowed.push_back(states(*job, span) | (job->lease ? kLeased : 0));
+    if (key != nullptr && *key != job->content.key) continue;
+    unsigned state = states(*job, span) | (job->lease ? kLeased : 0);
+    // A peek reads the delay from the record, and so does not show that it has ended early.
+    if ((state & (kDelayed | kReady)) == kDelayed &&
+        judge_.is_covered(breach_of(kDelayHolds, *job)))
+      state |= kReady;
+    allowed.push_back(state);
   }
   for (const Job* job : source_ != nullptr ? source_->open() : std::vector<Job*>()) {
     if (source_->may_die(*job) && (key == nullptr || *key == job->content.key))

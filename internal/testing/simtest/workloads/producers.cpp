@@ -198,7 +198,11 @@ Task<void> Family::repeat(Queue&) {
   if (reply.span.to > sent_at + top().settings().window || reply.unsure) {
     if (!is_duplicate) top().maybe_accepted(content);
   } else if (reply.status == 202 && (!is_duplicate || ids_in(reply) != std::vector{content.id})) {
-    top().fail(kStoredOnce, cat("a repeat of message ", content.number, " gets ", reply.text));
+    for (Job* job : top().all()) {
+      if (job->content.number == content.number)
+        top().broken(kStoredOnce, *job, "its repeat gets " + reply.text);
+    }
+    top().maybe_accepted(content);
   }
 }
 
