@@ -160,6 +160,34 @@ TEST(ReplicationCommands, InSyncLogsAreLost_OperatorSeesItAndPromotesAReplica) {
   EXPECT_THAT(narad({"sub", "t", "--count=1"}).out, HasSubstr("kept"));
 }
 
+TEST(ReplicationCommands, LastOwnerNeverReturns_PromotingAllLetsConsumersGoOn) {
+  Cluster cluster({.env = {{"NARAD_TIMING_DEAD_AFTER", "3s"}}});
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  ASSERT_TRUE(create_with_copies(cluster, "t", 3, R"("partitions":3)"));
+  Producers producers(cluster, "t", 1, "job ");
+  ASSERT_TRUE(soon([&] { return producers.accepted() >= 30; }, 60s));
+  producers.stop();
+  ASSERT_TRUE(soon([&] { return can_lose_a_node(cluster, "t"); }, 60s, 50ms));
+  for (const std::size_t i : {2U, 0U, 1U}) ASSERT_TRUE(cluster.node(i).terminate(60s));
+  for (const std::size_t i : {0U, 2U}) cluster.node(i).launch();
+  for (const std::size_t i : {0U, 2U}) ASSERT_TRUE(cluster.node(i).await_ready());
+
+  ChildOptions options;
+  options.env = {{"NARAD_ADDR", cat("http://127.0.0.1:", cluster.node(0).port())},
+                 {"NARAD_CONFIG_DIR", cluster.directory() + "/config"}};
+  const auto promote_all = [&](const char* flag) {
+    return run({narad_binary(), "cluster", "promote-replica", "--all", "-o", "text", flag}, options,
+               60s);
+  };
+  const auto lists = [&](const char* text) {
+    return promote_all("--dry-run").out.find(text) != std::string::npos;
+  };
+  ASSERT_TRUE(soon([&] { return lists("would become the owner"); }, 60s, 200ms));
+  const Ran promoted = promote_all("--accept-loss");
+  ASSERT_EQ(promoted.exit.code, 0) << promoted.out << promoted.err;
+  EXPECT_THAT(consume_all(cluster, "t", producers.accepted_payloads(), 60s), ::testing::IsEmpty());
+}
+
 TEST(ReplicationPage, EveryCommand_Works) {
   const Ran ran = run_on_manual_cluster("docs/operate/replication.md");
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;

@@ -267,7 +267,7 @@ TEST_F(Retries, RetentionDeletesWaitingRecords_TheyAreNoLongerCounted) {
   ASSERT_EQ(delivery->stats().delayed + delivery->stats().exhausted, 2U);
   log->delete_below(3);
   EXPECT_EQ(delivery->stats().delayed + delivery->stats().exhausted, 0U);
-  EXPECT_EQ(delivery->holders().at(0).in_flight, 0U);
+  for (const SeenConsumer& holder : delivery->holders()) EXPECT_EQ(holder.load.in_flight, 0U);
 }
 
 TEST_F(Retries, LastLeaseExpires_TheRecordIsOfferedUntilItIsConfirmed) {

@@ -176,7 +176,12 @@ void Queue::check_order(const std::vector<Job*>& batch, const Response& response
         other->may_vanish)
       continue;
     const bool is_earlier = other->rank != 0 && other->rank < later->second->rank;
-    if (other->is_held(response.span.to) || (is_earlier && !may_die(*other)))
+    const auto may_be_gone = [&] {
+      return may_die(*other) ||
+             (settings_.deliveries_max > 0 && other->failures_max + 1 >= settings_.deliveries_max &&
+              judge_.is_covered(breach_of(kNoFailureAdded, *other)));
+    };
+    if (other->is_held(response.span.to) || (is_earlier && !may_be_gone()))
       broken(kOrderHolds, *other, cat("message ", later->second->content.number, " was leased"));
   }
 }
