@@ -18,6 +18,7 @@ using namespace std::chrono_literals;
 constexpr Nanos kFirstAskDeadline = 1500ms, kAskDeadline = 5s;
 constexpr Nanos kSlowFailure = 1s;  // an owner that fails faster than this is not skipped
 constexpr Nanos kProbeInterval = 250ms;
+constexpr std::uint64_t kRoundsPerYield = 64;
 
 // An owner that reports a failure of its own has kept no lease.
 bool may_have_leased(const Error& error) {
@@ -55,7 +56,10 @@ Task<Result<Broker::Messages>> Broker::consume(ConsumeRequest request) {
   };
   bool attempt_is_new = request.attempt.id == 0;  // or known to hold no lease
   try {
-    for (bool first = true;;) {
+    bool first = true;
+    for (std::uint64_t round = 1;; ++round) {
+      // A poll can wake its own waiter, and then nothing else in a round need suspend.
+      if (round % kRoundsPerYield == 0) co_await yield(env_);
       const bool paused = is_paused(*view(), request.topic);
       if (request.limits != nullptr)
         *request.limits = paused ? static_cast<DeliveryLimits>(DeliveryLimit::paused) : 0;

@@ -48,14 +48,21 @@ bool AckWriter::is_snapshot_due() const {
 }
 
 Task<Result<void>> AckWriter::write(bool last) {
-  const bool snapshot = std::exchange(must_rewrite_, false) || last || is_snapshot_due();
+  const bool rewrites = std::exchange(must_rewrite_, false);
+  const bool snapshot = rewrites || last || is_snapshot_due();
   const std::uint64_t acks = unsaved_acks_;
   std::vector<OffsetRun> runs = sorted(std::exchange(pending_, {}));
   if (!snapshot && runs.empty()) co_return ok();  // only lost records, which a read finds again
 
   auto job = [files = files_, snapshot, runs = std::move(runs),
-              positions = snapshot ? table_.positions() : ConsumerPositions{}] {
-    return snapshot ? files->snapshot(positions) : files->append(runs);
+              positions = snapshot ? table_.positions() : ConsumerPositions{}, &fs = env_.fs,
+              journal = rewrites ? join_path(config_.directory, kJournalFileName)
+                                 : ""]() -> Result<void> {
+    if (!snapshot) return files->append(runs);
+    NARAD_TRY(files->snapshot(positions));
+    // It may be damaged, and only a later ack would replace it. Proof: the snapshot has its acks.
+    if (!journal.empty()) (void)fs.remove(journal);
+    return ok();
   };
   const Result<void> saved = co_await blocking(env_, "save consumer state", std::move(job));
   const TopicPartition& id = config_.partition;

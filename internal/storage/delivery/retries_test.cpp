@@ -127,6 +127,23 @@ TEST_F(Retries, FileOfThisOpeningIsDamaged_RewriteRepairsIt) {
   EXPECT_EQ(delivery->stats().delayed, 1u);
 }
 
+TEST_F(Retries, JournalOfAcksIsDamaged_RewriteRepairsIt) {
+  open();
+  log->commit(3);
+  for (int i = 0; i < 3; ++i) {
+    ack(one());
+    world.advance(seconds(1));
+  }
+  ASSERT_TRUE(world.disk.corrupt(join_path(config.directory, kJournalFileName),
+                                 kConsumerHeaderBytes + 4, std::byte{1}));
+  delivery->rewrite();
+  world.advance(seconds(1));
+  ConsumerStateReport report;
+  const auto stored = ConsumerFiles::read(world.disk, config.directory, config.identity, report);
+  EXPECT_EQ(stored.value().frontier, Offset(3));
+  EXPECT_TRUE(report.unreadable.empty());
+}
+
 TEST_F(Retries, LogLostItsEnd_NewRecordsDoNotInheritCounts) {
   open();
   log->commit(2);

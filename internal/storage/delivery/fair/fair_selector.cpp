@@ -229,14 +229,15 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
   out.keeps_order = true;
   while (out.leases.size() < count && parked.size() <= kParkedKeysMax) {
     const bool by_age =
-        counts_turns ? parked.empty() && keys_->is_turn_of_oldest() : options.fair.oldest_first;
+        counts_turns ? !out.obstacle && keys_->is_turn_of_oldest() : options.fair.oldest_first;
     const std::optional<FairTable::Choice> choice = next_choice(options.fair, by_age);
     if (!choice) break;
     // A key that waits for the object store holds up no other.
     if (const auto fetched = choice->offset < local ? state_.try_prefetch(choice->offset) : ok();
         !fetched) {
       out.obstacle = state_.read_error(fetched.error());
-      keys_->park(parked.emplace_back(choice->tenant.key), true);
+      // The key may still have a better priority on the disk, for which waiters have been woken.
+      if (!counts_turns || !by_age) keys_->park(parked.emplace_back(choice->tenant.key), true);
       continue;
     }
     keys_->lease(*choice, expiry, out.leases);

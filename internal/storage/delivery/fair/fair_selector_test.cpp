@@ -411,6 +411,16 @@ TEST_F(FairDelivery, DelayedRecordInTheStore_HoldsUpNoOtherAndIsReadWhenDue) {
   EXPECT_EQ(serve(1), Offsets{0});
 }
 
+TEST_F(FairDelivery, OldestRecordIsInTheStore_BetterPrioritiesOfItsKeyGoOn) {
+  commit(1, "a", with_priority("5"));
+  commit(100, "a", with_priority("1"));
+  begin();
+  EXPECT_EQ(serve(1), Offsets{1});
+  data.bounds.local = Offset(1);
+  data.fetched_at = world.env.clock.mono() + 2h;
+  EXPECT_EQ(serve(99).size(), 99U);
+}
+
 TEST_F(FairDelivery, TieredBacklog_ObeysTheLimits) {
   commit(3'000, "a");
   commit(2, "b");

@@ -81,10 +81,14 @@ void Queue::apply(Job& job, const Settlement& how, const Response& response) {
   if (how.mode == "ack") {
     job.ending = Ending::acked;
   } else if (how.mode == "extend") {
+    // A lease that has not ended may be above a limit that was lowered meanwhile.
+    const bool had_ended =
+        job.lease->ends.to < response.span.from && !judge_.has_incident_in(job.lease->ends);
     job.lease->ends = response.span.plus(how.length.value_or(settings_.visibility));
     job.lease->was_revived |=
         has_lapsed || (how.late && judge_.has_failure_in({job.lease->since, judge_.now()}));
-    if (has_lapsed) check_leases(job, open(), response);
+    if (had_ended || (has_lapsed && changed_at_ < job.lease->since))
+      check_leases(job, open(), response);
   } else if (how.mode == "nack" && job.lease->sqs) {  // a visibility of 0, which has no backoff
     if (has_lapsed) job.moments.push_back({Moment::Of::lapse, {job.lease->since, judge_.now()}});
     count_failure(job, response.span, std::nullopt);

@@ -69,7 +69,11 @@ Job* Queue::identify(const Sighting& seen, Span span) {
   }
   if (job->place && *job->place != seen.place) {
     if (!job->may_be_carried || job->place->partition != seen.place.partition) {
-      broken(kStoredOnce, *job, cat("also at ", seen.place.partition, ':', seen.place.offset));
+      // A replaced owner may list it where it was before a redrive.
+      const bool may_be_stale =
+          !seen.state.empty() && judge_.is_covered(breach_of(kPeekIsWhole, *job));
+      broken(may_be_stale ? kPeekIsWhole : kStoredOnce, *job,
+             cat("also at ", seen.place.partition, ':', seen.place.offset));
       return nullptr;
     }
     job->note(span.to, cat("carried from offset ", job->place->offset));
