@@ -7,11 +7,11 @@ set_property(GLOBAL APPEND_STRING PROPERTY NARAD_GRAPH "cmd/narad-sim: cmd/flags
 # ./dev test runs the first seeds of each scenario. ./dev ci-extra runs all that .ci/seeds lists, and
 # fails if a required mark was never reached. ./dev long many-seeds adds those in .ci/long-seeds.
 foreach(row Simulation:single-node:20 ClusterSimulation:cluster:10 MembersSimulation:members:5
-    RecoverySimulation:recovery:5 FanoutSimulation:fanout:3 RetriesSimulation:retries:3
+    RecoverySimulation:recovery:5 FanoutSimulation:fanout:3 RetriesSimulation:retries:1
     ReplicationSimulation:replication:3 LastingSimulation:lasting:2 FairnessSimulation:fairness:1
-    OrderedSimulation:ordered:2 TieringSimulation:tiering:3 ClocksSimulation:clocks:3
-    CongestionSimulation:congestion:1 StallsSimulation:stalls:1 LeasesSimulation:leases:5
-    FreeingSimulation:freeing:2 VerdictsSimulation:verdicts:3 SwarmSimulation:swarm:2)
+    OrderedSimulation:ordered:1 TieringSimulation:tiering:3 ClocksSimulation:clocks:1
+    CongestionSimulation:congestion:1 StallsSimulation:stalls:1 LeasesSimulation:leases:1
+    FreeingSimulation:freeing:1 VerdictsSimulation:verdicts:3 SwarmSimulation:swarm:2)
   string(REPLACE ":" ";" row ${row})
   list(POP_FRONT row suite scenario sample)
   set(test cmd/narad-sim/${suite}.FirstSeeds_Hold)

@@ -67,7 +67,7 @@ struct Incident {
   // owner.
   std::map<std::pair<std::string, unsigned>, Time> owned_until = {};
   PartitionSet replicated = {};  // by one of those nodes, at any time of the span
-  PartitionSet needing = {};     // those of them that take no commits without that replica
+  PartitionSet needing = {};  // those of them that the stop can block while other partitions go on
 };
 
 // One broken promise about one message.

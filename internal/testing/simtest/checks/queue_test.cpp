@@ -194,10 +194,12 @@ TEST(Exemptions, EachRow_QuotesTheManualAndNeedsAFault) {
     std::ifstream page(cat("docs/", rule.page));
     EXPECT_THAT(std::string(std::istreambuf_iterator<char>(page), {}), HasSubstr(rule.sentence));
     EXPECT_NE(rule.causes, 0U) << rule.name;
-    // safe-to-stop refuses the stop of a replica that a partition needs.
-    EXPECT_TRUE((rule.causes & kOrderlyStop) == 0 || rule.roles == BreachRule::kNeededOnPath) << rule.name;
+    // A stop excuses only the partitions that it blocks, which safe-to-stop refuses.
+    EXPECT_TRUE((rule.causes & kOrderlyStop) == 0 || rule.roles == BreachRule::kNeededOnPath)
+        << rule.name;
     EXPECT_TRUE((rule.promises & kDelayHolds) == 0 || rule.causes == kLoneWrongClock) << rule.name;
-    EXPECT_EQ(rule.promises & (kNotLost | kNotAltered | kOrderHolds | kKeptForItsTime), 0U) << rule.name;
+    EXPECT_EQ(rule.promises & (kNotLost | kNotAltered | kOrderHolds | kKeptForItsTime), 0U)
+        << rule.name;
   }
 }
 

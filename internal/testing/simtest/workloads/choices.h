@@ -1,6 +1,7 @@
 #pragma once
 // What a seed of "swarm" can choose for a family of topics. Each choice is a line of the plan, at
-// the time 0, whose node is the family's number.
+// the time 0, whose node is the family's number. The line's own number is 1 for a favourite of a
+// preset.
 #include <span>
 #include <string_view>
 #include <vector>

@@ -66,13 +66,18 @@ Family::Family(Cluster& cluster, int number, const Phase& phase)
       client_(cluster, name_),
       random_(cluster.sim.stream("family", static_cast<std::uint64_t>(number))),
       last_number_(static_cast<std::size_t>(number) * 1'000'000) {
+  std::set<std::string> favourites;  // of the preset
   for (const sim::Fault& line : cluster.plan.faults) {
-    if (line.at_ms == 0 && line.node == number) choices_.insert(line.kind);
+    if (line.at_ms != 0 || line.node != number) continue;
+    choices_.insert(line.kind);
+    if (line.number != 0) favourites.insert(line.kind);
   }
   // A family has favourite operations.
   for (const Operation& operation : operations()) {
-    const std::uint32_t factor = !operation.is_basic && chance(15) ? 8 : 1;
-    if (operation.is_basic || choices_.contains(cat("do:", operation.name)))
+    const std::string line = cat("do:", operation.name);
+    const std::uint32_t factor =
+        !operation.is_basic && chance(favourites.contains(line) ? 50 : 15) ? 8 : 1;
+    if (operation.is_basic || choices_.contains(line))
       weights_[&operation] = operation.weight * factor;
   }
 }

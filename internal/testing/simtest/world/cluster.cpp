@@ -265,7 +265,8 @@ void Cluster::note_partitions(Incident& incident) {
       if (owns) incident.owned_until[{topic.name, log.partition.partition.value()}] = sim.now();
       if (!owns && row.disk_on(host) == nullptr) continue;
       incident.replicated[topic.name] |= bit;
-      if (incident.nodes.size() == 1 && topic.replication_factor <= topic.min_in_sync)
+      if (topic.replication_factor <= topic.min_in_sync ||
+          incident.nodes.size() > topic.replication_factor)
         incident.needing[topic.name] |= bit;
     }
   });

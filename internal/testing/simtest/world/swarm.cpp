@@ -89,8 +89,9 @@ void draw_family(sim::Plan& plan, const Preset& preset, int family) {
   sim::Rng random(sim::derive(plan.seed, "family", static_cast<std::uint64_t>(family)));
   const auto choose = [&](std::string_view prefix, std::string_view name, sim::Ppm odds) {
     std::string line = cat(prefix, name);
-    if (random.chance(favours(preset, line) ? 850'000 : odds))
-      plan.faults.push_back({0, std::move(line), family});
+    const bool is_favourite = favours(preset, line);
+    if (random.chance(is_favourite ? 850'000 : odds))
+      plan.faults.push_back({0, std::move(line), family, is_favourite ? 1 : 0});
   };
   // Most families are plain, and some combine many settings and features.
   const bool is_rich = random.below(3) == 0;
