@@ -122,6 +122,7 @@ struct Job {
   bool changed_unseen = false;  // before its place was known, so a duplicate can pass for it
   bool may_be_carried = false;  // to another offset, because it waits long
   bool is_removed = false;      // its first record, from a replica
+  bool is_copied = false;       // to a child
   bool is_salvaged = false;     // so it has not come through a parent
   bool may_vanish = false;      // its topic is fanout_only, or its retention is about to end
   std::vector<Moment> moments;

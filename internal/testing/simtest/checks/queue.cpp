@@ -27,7 +27,8 @@ void Queue::changed(Settings settings) {
   has_had_size_limit_ |= settings_.bytes_max > 0;
   turns_.clear();
   changed_at_ = judge_.now();
-  for (Job* job : open()) job->may_vanish |= settings_.fanout_only && child_ != nullptr;
+  for (Job* job : open())
+    job->may_vanish |= settings_.fanout_only && child_ != nullptr && job->is_copied;
 }
 
 void Queue::send_dead_letters_to(Queue& other) {
@@ -39,6 +40,7 @@ void Queue::send_dead_letters_to(Queue& other) {
 void Queue::attached(Queue& child, bool from_earliest) {
   child_ = &child;
   child.parent_ = this;
+  for (Job* job : open()) job->is_copied |= from_earliest;
   changed(settings_);
   for (const auto& [number, owed] : strays_->owed) {
     if (!child.jobs_.contains(number)) child.lose_track(number, false);
@@ -228,6 +230,7 @@ Job& Queue::store(const Content& content, Span due, std::vector<Moment> origin, 
          .arrives = judge_.now(),
          .due = due,
          .may_be_carried = due.to > judge_.now() + 50s,
+         .is_copied = child_ != nullptr,
          .may_vanish = settings_.fanout_only && child_ != nullptr,
          .moments = std::move(origin),
          .story = std::move(job.story)};

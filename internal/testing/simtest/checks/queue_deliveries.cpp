@@ -118,7 +118,9 @@ std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Re
       consumes_.back().span.to + 1s > response.span.from)
     is_alone = false;
   consumes_.push_back({Moment::Of::consume, response.span, response.via});
-  if (response.status == 0)
+  // A node with a stalled disk responds in place of a handler that hangs.
+  if (response.status == 0 ||
+      response.text.find("has not finished the request") != std::string::npos)
     consumes_.push_back({Moment::Of::unanswered, response.span, response.via});
   if (response.span.to - response.span.from > 1s)
     consumes_.push_back({Moment::Of::overdue, response.span, response.via});

@@ -139,6 +139,11 @@ Task<bool> Family::send() {
       if (contents[i].tagged) contents[i].id = ids[i];
       top().accepted(contents[i], reply);
     }
+    // A node that hangs for longer than the window stores its attempt again when it wakes.
+    const bool may_be_late =
+        reply.unsure && phase_ == Phase::lasting_fault && cluster_.suffers(kSilence);
+    for (const Content& content : may_be_late ? contents : std::vector<Content>())
+      top().maybe_accepted(content);
     if (!reply.unsure) check_space(reply, request.body.size());
     if (has_window) recent_.emplace_back(reply.span.from, contents.front());
     co_return true;

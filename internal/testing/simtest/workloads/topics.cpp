@@ -154,7 +154,7 @@ Task<void> Family::create_child() {
   const bool from_earliest = has("from_earliest");
   if (from_earliest) link["from"] = R"("earliest")";
   if (has("delay_child") && top().settings().retention == kLong) {
-    link["fanout_delay_ms"] = "2000";
+    link["fanout_delay_ms"] = one_of<std::string>({"2000", "9000"});
   } else if (cluster_.joined().size() > 1 && has("replica_child")) {
     link["replica"] = "true";
   }
