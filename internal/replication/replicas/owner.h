@@ -114,10 +114,10 @@ class Owner final : public storage::ReplicaRole,
   Task<void> withdraw(seglog::Position from);
 
   Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
-  // Lets copies end and consumers settle their leases, and then holds commits, until
-  // resume_serving().
   Task<void> await_current_view();
   using Haste = storage::CopyGate::Haste;
+  // Lets copies end and consumers settle their leases, and then holds commits, until
+  // resume_serving().
   Task<void> suspend_serving(Haste haste);
   void resume_serving();
   Task<void> await_hand_over();
