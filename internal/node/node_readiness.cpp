@@ -15,7 +15,7 @@ std::string Node::Impl::why_out_of_service() const {
   if (broker && plane) {
     const auto& heartbeat = plane->membership().heartbeats().last();
     if (heartbeat && heartbeat->index > metastore->view()->applied &&
-        !metastore->raft_status().trouble.empty())
+        !metastore->raft_status().trouble.empty() && stalls && stalls->others_can_serve())
       return cat("node ", node_id(), " cannot store the cluster's metadata");
   }
   return why_excluded();

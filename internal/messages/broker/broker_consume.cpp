@@ -200,21 +200,33 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
 
 Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& complete) {
   Messages found;
-  const auto topic = row(request.topic, request.incarnation);
-  if (!topic) co_return found;
-  std::set<std::string> owners;
-  for (const Assignment& assignment : topic.value()->assignments)
-    owners.insert(assignment.owner_node);
+  std::set<std::string> owners;  // that have yet to be asked
+  const auto add_owners = [&] {
+    const auto topic = row(request.topic, request.incarnation);
+    if (!topic) return;
+    for (const Assignment& assignment : topic.value()->assignments)
+      owners.insert(assignment.owner_node);
+  };
+  add_owners();
+  if (owners.empty()) co_return found;
   request.attempt.repeats = true;
   request.limits = nullptr;
   complete = true;
-  for (const std::string& owner : owners) {
+  const Deadline until = retry_deadline();
+  while (!owners.empty()) {
+    const std::string owner = std::move(owners.extract(owners.begin()).value());
     Result<Messages> part = Error(Errc::owner_down, "");
     if (owner == node_id_) {
       part = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
                                      nullptr, terms_of(request));
     } else if (remote_ != nullptr && answers_soon(owner)) {
       part = co_await consume_at(owner, request);
+    }
+    // The leases may be on their way to another owner.
+    if (!part && part.error().code() == Errc::not_owner && found.empty() &&
+        co_await wait_to_retry(until)) {
+      add_owners();
+      continue;
     }
     complete = complete && part;
     if (!part) continue;

@@ -159,8 +159,7 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   if (!may) co_return std::optional<storage::Pin>();
   if (leases && assignment.remote.acked != Offset(0))
     (void)pin->delivery->purge(assignment.remote.acked);
-  if (purpose == Purpose::lease || purpose == Purpose::settle)
-    pin->delivery->stored_leases().note_consumer();
+  if (purpose == Purpose::settle) note_consumer();
   if (purpose != Purpose::read) apply_settings(*pin->delivery, row.topic);
   co_return std::optional(std::move(pin));
 }
@@ -209,6 +208,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     std::string name, Incarnation incarnation, std::optional<PartitionId> pinned, std::uint32_t max,
     std::uint32_t* unavailable, LeaseTerms terms) {
   NARAD_CO_TRY(auto topic, row(name, incarnation));
+  note_consumer();
   const auto count = static_cast<std::uint32_t>(topic->assignments.size());
   std::uint32_t begin = 0, to_poll = count;
   if (pinned) {
@@ -256,7 +256,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
                                       std::move(options), terms.limits);
     if (!part) {
       // A failing partition does not block the others. One that has just moved is not a failure.
-      if (!pinned && part.error().code() == Errc::not_owner) continue;
+      if (!pinned && !terms.attempt.repeats && part.error().code() == Errc::not_owner) continue;
       // A caller polls again for records that are on their way.
       if (!trouble || !is_store_fetching(*trouble)) trouble = part.error();
       ++failed;
@@ -294,7 +294,10 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
   };
   const auto opened = co_await open_for(purpose, *row, id);
   if (!opened) co_return unless_moved(opened.error());
+  // An empty result would tell the repeat of an attempt that it holds nothing.
+  const bool repeats = options.attempt.repeats;
   if (!opened.value()) {
+    if (repeats) co_return storage::changing_owner();
     if (limits != nullptr && is_paused(*metastore_.view(), id.topic))
       *limits |= static_cast<DeliveryLimits>(DeliveryLimit::paused);
     co_return messages;
@@ -311,6 +314,11 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
   auto result = co_await pin->delivery->consume(std::move(options));
   if (!result) co_return unless_moved(result.error());
   unsent.leases.clear();
+  if (repeats && result.value().records.empty()) {
+    NARAD_CO_TRY(const bool serves,
+                 storage::may_serve(purpose, standing(*row, id, pin.shared().get())));
+    if (!serves) co_return storage::changing_owner();
+  }
   if (limits != nullptr) *limits |= result.value().limits;
   messages.reserve(result.value().records.size());
   for (auto& leased : result.value().records) {

@@ -255,6 +255,8 @@ class LocalBroker {
   Task<Result<void>> ack_carried(const metastore::TopicRow& row, const storage::Pin& pin,
                                  ReceiptHandle handle, Deadline deadline);
   Task<Result<PartitionStat>> stat(TopicPartition id, metastore::TopicRowPtr row);
+  // Shows that consumers reach this node, so no partition need wait for them any longer.
+  void note_consumer();
 
   Env& env_;
   std::string node_id_;
@@ -272,6 +274,7 @@ class LocalBroker {
   StrandedListener on_stranded_;
   ObjectDates object_dates_;  // may be empty
   RevokedCalls revoked_calls_;
+  bool has_had_consumers_ = false;  // of any topic, since the start
   Turns search_turns_{env_};
   Event step_{env_};  // ends that delay for all batches at once
 };

@@ -54,8 +54,13 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_to_count(TopicPartit
   NARAD_CO_TRY(auto pin, co_await open_for(storage::Purpose::read, *topic, id));
   if (!pin) co_return pin;
   (*pin)->delivery->set_retry_rules(retry_rules_of(topic->topic));
-  if (!was_open) (*pin)->delivery->stored_leases().wait_for_consumer();
+  if (!was_open && !has_had_consumers_) (*pin)->delivery->stored_leases().wait_for_consumer();
   co_return pin;
+}
+
+void LocalBroker::note_consumer() {
+  if (std::exchange(has_had_consumers_, true)) return;
+  for (const auto& open : partitions_.open_now()) open->delivery->stored_leases().note_consumer();
 }
 
 Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::TopicRowPtr row) {

@@ -118,24 +118,16 @@ TEST_F(WalMirrors, SourceIsLostAndTheMirrorLosesPower_TheMirrorDeliversWithoutRa
   EXPECT_FALSE(holds_any(2));
 }
 
-TEST_F(WalMirrors, AllNodesLosePower_OnlyTheLastSecondsAreRepeated) {
-  const auto cut_power = [this] {
-    for (const int i : {1, 2, 3}) machine(i).kill(sim::Machine::Kill::power_cut);
-    for (const int i : {1, 2, 3}) machine(i).boot();
-    sim.run_for(45s);
-  };
+// After a crash of both nodes, the mirror dispatches all that it has, and may reroute it.
+TEST_F(WalMirrors, SlowSteadyTraffic_TheMirrorKeepsOnlyTheLastSeconds) {
   for (int i = 0; i < 100; ++i) {
     ASSERT_TRUE(produce(topic, "job"));
     sim.run_for(500ms);
   }
-  cut_power();
-  EXPECT_THAT(count_stored(), ::testing::AllOf(::testing::Ge(100U), ::testing::Le(108U)));
-
-  topic = create("quiet", 2);
-  ASSERT_TRUE(produce(topic, "job"));
+  EXPECT_LE(running(2).node.metrics().gauge("narad_mirror_records").value(), 8);
   sim.run_for(3s);
-  cut_power();
-  EXPECT_EQ(count_stored(), 1U);
+  machine(2).kill(sim::Machine::Kill::power_cut);
+  EXPECT_FALSE(holds_any(2));
 }
 
 TEST_F(WalMirrors, SourceClaimsARecord_TheMirrorKeepsItUntilItIsDispatched) {

@@ -542,6 +542,23 @@ TEST_F(InOrder, LeaseOfARepeatedAttempt_IsNotReleasedByTheFirstRequest) {
   ack_all(parent, first);
 }
 
+TEST_F(InOrder, AttemptIsRepeatedDuringAMove_ItGetsItsMessages) {
+  begin_with(3, kOrdered);
+  put("a1");
+  api::ConsumeRequest request{parent.name, parent.incarnation, {}, 10};
+  request.attempt.id = 7;
+  const auto consume = [&] { return texts_of(c.on(1, c.broker(1).consume(request)).value()); };
+  for (const char* to : {"n3", "n2"}) {
+    ASSERT_TRUE(c.on(1, c.admin(1).start_move({{parent.name, PartitionId(0)}, to, {}})));
+    for (int i = 0; i < 100; ++i) {
+      ASSERT_THAT(consume(), ElementsAre("a1")) << to << ", " << i;
+      c.sim.run_for(30ms);
+    }
+    ASSERT_EQ(row(parent).owner_node, to);
+    replicate();
+  }
+}
+
 TEST_F(InOrder, StoredLease_RunsOutAndCountsAsADelivery) {
   begin_with(1, kOrdered);
   put("a1");

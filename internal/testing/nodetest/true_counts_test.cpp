@@ -258,6 +258,18 @@ TEST_F(TrueCounts, HolderReturnsSomeTimeAfterTheNode_CountingHasNotEndedItsLease
   EXPECT_TRUE(settle(parent, held.at(0), SettleMode::ack));
 }
 
+TEST_F(TrueCounts, ConsumersOfAnotherTopicAreBack_AnAbandonedLeaseEndsOnTime) {
+  begin_counting(1);
+  const Topic other = c.on(1, c.broker(1).create_topic(topic_spec("other", 1))).value();
+  produce(1);
+  ASSERT_EQ(take(parent, 1, 6s).size(), 1U);
+  restart(1, true);
+  c.sim.run_for(2s);
+  ASSERT_TRUE(take(other).empty());
+  c.sim.run_for(10s);
+  EXPECT_EQ(states_of(once_complete()), States(1, 0, 0));
+}
+
 TEST_F(TrueCounts, NoConsumerReturnsAfterARestart_TheLeaseEndsAllTheSame) {
   begin_counting(1);
   produce(1);

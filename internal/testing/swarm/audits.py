@@ -1,7 +1,6 @@
 """Comparisons of the model with what the broker reports about a whole topic."""
 
 import time
-from collections.abc import Iterator
 from typing import NamedTuple
 
 from family import KEYS, LONG_LEASE_SECONDS, Family, sqs_body
@@ -9,10 +8,6 @@ from findings import CannotContinueError
 from model import Message, Topic
 from node import Json
 from timing import Interval, now
-
-# A new owner that opens a partition only to count its messages lets no lease expire for that long, unless a consumer comes.
-# See docs/work-queue.md#restarts-and-failovers.
-CONSUMER_WAIT_SECONDS = 30
 
 SQS_COUNTS = {
     "ready": "ApproximateNumberOfMessages",
@@ -34,16 +29,6 @@ class Difference(NamedTuple):
 
     def report(self) -> None:
         self.topic.report_message(self.kind, self.message, self.text)
-
-
-def attempts_without_consumer(family: Family, topics: list[Topic]) -> Iterator[None]:
-    """Yields the attempts of a check that neither consumes nor settles. They last longer if a lease may be waiting for a consumer."""
-    overdue = False
-    for _ in family.cluster.attempts():
-        yield
-        overdue |= any(topic.has_overdue_lease() for topic in topics)
-    if overdue and family.plan.operator_actions:
-        yield from family.cluster.attempts(2 * CONSUMER_WAIT_SECONDS)  # a return to the preferred owner starts the wait again
 
 
 def peek(family: Family, topic: Topic) -> list[Json]:
@@ -106,7 +91,7 @@ def kind_of_wrong_state(topic: Topic, message: Message, state: str, when: Interv
 def audit(family: Family, topic: Topic) -> None:
     """Checks that peeks at a topic and at its dead-letter topic or source come to agree with the model."""
     pair = [member for member in (topic.dead_letters, topic, topic.source) if member]
-    for _ in attempts_without_consumer(family, pair):
+    for _ in family.cluster.attempts():
         began = now()
         differences = [difference for member in pair for difference in compare(family, member)]
         for difference in differences:
@@ -157,7 +142,7 @@ def check_counts(family: Family, topic: Topic) -> None:
     if topic.source or not topic.is_fully_known():
         await_stable(family, topic.source or topic)
     sqs = family.uses("sqs", 0.5)
-    for _ in attempts_without_consumer(family, [topic]):
+    for _ in family.cluster.attempts():
         counts, when = read_counts(family, topic, sqs=sqs)
         states = [
             topic.allowed_states(message, when) | ({"leased"} if message.lease and topic["ordered"] else set())

@@ -5,7 +5,7 @@ import time
 from collections.abc import Callable
 from concurrent.futures import Future, ThreadPoolExecutor
 
-from audits import attempts_without_consumer, audit, audit_confirms_model, compare
+from audits import audit, audit_confirms_model, compare
 from cluster import PROGRESS_SECONDS
 from family import RETRYABLE, Family, has_long_lease, sqs_body
 from model import AT_ONCE, Event, Lease, Message, Topic
@@ -226,7 +226,7 @@ def abandon(family: Family, topic: Topic) -> None:
         move(family, topic)
     time.sleep(5)
     family.findings.activity["abandoned"] += 1
-    for _ in attempts_without_consumer(family, [topic]):
+    for _ in family.cluster.attempts():
         compare(family, topic.dead_letters)
         if message not in topic.pending() or family.disruptions.crashed(lease.since, now()):
             return

@@ -231,10 +231,6 @@ class Topic:
         message.events.append(Event(lease.ends.last, "its lease ran out"))
         self.fail(message, Interval(lease.ends.first, now), certain=not self.context.disruptions.crashed(lease.since, now))
 
-    def has_overdue_lease(self) -> bool:
-        """Returns whether a lease should have run out some seconds ago, and the client has not seen it end."""
-        return any(message.lease and message.lease.ends.last + 2 < self.context.now() for message in self.pending())
-
     def may_be_dead(self, message: Message) -> bool:
         failures = message.failures.most + bool(message.lease)
         return message.rejected or (not message.is_held(self.context.now()) and 0 < self["max_deliveries"] <= failures)

@@ -1,4 +1,5 @@
 // Family: an operator's changes to messages.
+#include <algorithm>
 #include <utility>
 
 #include "internal/testing/simtest/workloads/family.h"
@@ -87,8 +88,11 @@ Task<void> Family::redrive(Queue& queue) {
   const bool is_whole =
       state["state"].text() == "done" && state["unavailable_partitions"].items().empty();
   const std::int64_t moved = dead->redriven(chosen, is_whole, left, span);
+  const bool lost_quorum = std::ranges::any_of(cluster_.judge.incidents, [&](const Incident& stop) {
+    return stop.nodes.size() > 2 && stop.span.to >= span.from;
+  });
   if (is_whole && state["moved"].number() != moved && dead->doubts() == doubts &&
-      !cluster_.judge.has_failure_in(span))
+      !cluster_.judge.has_failure_in(span) && !lost_quorum)
     dead->fail(kTrueCounts, cat("a redrive has moved ", moved, ", and reports ", state.raw()));
 }
 

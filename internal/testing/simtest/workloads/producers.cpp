@@ -117,7 +117,11 @@ void Family::check_space(const Reply& accepted, std::size_t bytes) {
   Cluster::Member& node = cluster_.member(accepted.via);
   if (node.short_since >= accepted.span.from - kSpaceCheckTime) return;
   node.accepted_while_short += bytes;
-  if (top().settings().window > 0s || node.accepted_while_short > kPayloadBytesMax)
+  // A topic with a window has no WAL, and needs room only at its replicas.
+  const bool all_are_short = std::ranges::all_of(cluster_.joined(), [&](int each) {
+    return cluster_.member(each).short_since < accepted.span.from - kSpaceCheckTime;
+  });
+  if (top().settings().window > 0s ? all_are_short : node.accepted_while_short > kPayloadBytesMax)
     top().fail(kLimitsHold, cat('n', accepted.via, " accepts messages although its disk is full"));
 }
 

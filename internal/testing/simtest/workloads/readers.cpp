@@ -102,15 +102,6 @@ Task<void> Family::audit(Queue& queue) {
         audits_[each] = audit;
       co_return;
     }
-    // A partition that was opened only for its counts lets no lease expire until a consumer calls.
-    if (const auto lease =
-            std::ranges::find(differences, kNoUnknownLease, &Queue::Difference::promise);
-        lease != differences.end()) {
-      const Queue& late = *lease->queue;
-      for (std::int64_t partition = 0; partition < late.settings().partitions; ++partition)
-        (void)co_await client_.once(
-            {"POST", cat(path(late), "/ack?mode=extend&receipt_handle=", partition, ":0:1")});
-    }
     if (co_await patience.again()) continue;
     for (const Queue::Difference& difference : differences) difference.queue->broken(difference);
     co_return;

@@ -135,8 +135,7 @@ Task<void> Family::abandon(Queue& queue) {
   queue.settled(*job, how, co_await send_settlement(queue, *job->lease, how));
   if (choices_.contains("do:move")) co_await move(queue);
   co_await client_.wait(5s);
-  // Each change of the owner can delay the lease's end by 30 seconds.
-  Patience patience(cluster_, 3 * kSettlingTime);
+  Patience patience(cluster_, kSettlingTime);
   do {
     const Time began = now();
     const std::vector<Sighting> listed = co_await peek(*queue.dead_letters());
