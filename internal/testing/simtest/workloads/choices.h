@@ -3,6 +3,7 @@
 // the time 0, whose node is the family's number. The line's own number is 1 for a favourite of a
 // preset.
 #include <span>
+#include <string>
 #include <string_view>
 #include <vector>
 
