@@ -10,15 +10,7 @@ namespace narad::node {
 
 // Returns why other nodes have taken over this one's partitions; empty if they have not.
 std::string Node::Impl::why_out_of_service() const {
-  if (stalled()) return stalls->why_out_of_service();
-  // The entries that it cannot store may give its partitions to other nodes.
-  if (broker && plane) {
-    const auto& heartbeat = plane->membership().heartbeats().last();
-    if (heartbeat && heartbeat->index > metastore->view()->applied &&
-        !metastore->raft_status().trouble.empty() && stalls && stalls->others_can_serve())
-      return cat("node ", node_id(), " cannot store the cluster's metadata");
-  }
-  return why_excluded();
+  return stalled() ? stalls->why_out_of_service() : why_excluded();
 }
 
 // Returns why this node must not accept messages; empty if it may.

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <boost/asio/bind_cancellation_slot.hpp>
-#include <cstring>
 #include <deque>
 #include <map>
 #include <utility>

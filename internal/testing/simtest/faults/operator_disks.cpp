@@ -1,4 +1,4 @@
-// Operator: the faults of disks.
+// The part of Operator that injects the faults of disks.
 #include <algorithm>
 #include <cerrno>
 #include <utility>
