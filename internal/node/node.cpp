@@ -392,7 +392,7 @@ Task<Result<void>> Node::Impl::open_parts() {
   parts.read_ranges = fanout->range_reader();
   parts.prepare_tiering = [this] { return store_choice->prepare(); };
   parts.unfit = [this] { return why_unfit(); };
-  parts.excluded = [this] { return why_out_of_service(); };
+  parts.excluded = [this] { return why_not_for_consumers(); };
   parts.on_consume_end = std::bind_front(&monitor::NodeMetrics::consumed, &publisher);
   parts.on_duplicates = monitor::duplicate_counter(registry);
   parts.make_room = std::bind_front(&freeing::Relief::make_room, relief.get());

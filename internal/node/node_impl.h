@@ -113,6 +113,7 @@ struct Node::Impl {
   }
   std::string why_unfit() const;
   std::string why_out_of_service() const;
+  std::string why_not_for_consumers() const;
   bool stalled() const { return stalls && stalls->is_out_of_service(); }
   std::string why_excluded() const { return broker && plane ? plane->links().why_excluded() : ""; }
   moves::host::MoveHandlers move_handlers();

@@ -13,6 +13,17 @@ std::string Node::Impl::why_out_of_service() const {
   return stalled() ? stalls->why_out_of_service() : why_excluded();
 }
 
+// Returns why this node must not serve the consumers of replicated topics; empty if it may.
+std::string Node::Impl::why_not_for_consumers() const {
+  if (std::string why = why_out_of_service(); !why.empty() || !broker || !plane) return why;
+  // The entries that it cannot store may give its partitions to other nodes.
+  const auto& heartbeat = plane->membership().heartbeats().last();
+  if (heartbeat && heartbeat->index > metastore->view()->applied &&
+      !metastore->raft_status().trouble.empty() && stalls && stalls->others_can_serve())
+    return cat("node ", node_id(), " cannot store the cluster's metadata");
+  return {};
+}
+
 // Returns why this node must not accept messages; empty if it may.
 std::string Node::Impl::why_unfit() const {
   // No owner accepts commits from a replaced node, and no decommission would wait for its WAL.

@@ -472,7 +472,8 @@ Task<bool> RaftNode::Impl::check_write(Result<void> written, const char* what) {
 Task<void> RaftNode::Impl::restart_core(Error why) {
   ++failures;
   trouble = why.text();
-  // Operator: Metadata cannot be changed through this node. Check the disk.
+  // Operator: Metadata cannot be changed through this node. Once the others have changed it, the
+  // consumers of replicated topics get 503 here and must use another node. Check the disk.
   NARAD_LOG_ERROR(env.log, "metastore cannot write", {"error", why});
   abandon(why);
   was_empty = core && core->membership().current().empty();

@@ -45,6 +45,8 @@ class StallWatch {
   // share its storage, and their reports of the stall are then committed only now, and withdrawn
   // one after the other.
   bool has_just_ended() const;
+  // Whether another member is alive and has no faulty disk, as far as this node knows.
+  bool others_can_serve() const;
 
  private:
   struct Directory {
@@ -61,7 +63,6 @@ class StallWatch {
   void end_period();
   void publish();
   Task<void> catch_up();
-  bool others_can_serve() const;
 
   Env& env_;
   Partitions& partitions_;

@@ -90,6 +90,20 @@ TEST_F(ConsumerFailover, AcksCountsAndDelays_SurviveAndOnlyLiveLeasesAreRepeated
   EXPECT_EQ(deliveries(), (Counts{{3, 2}}));
 }
 
+TEST_F(ConsumerFailover, OwnerCannotStoreItsReplacement_ItLeasesNothing) {
+  produce(1);
+  for (const sim::FsCall call : {sim::FsCall::pwrite, sim::FsCall::pread})
+    c.machine(2).disk().fail_call(call, 1, true, EIO, "/data/metastore");
+  c.machine(2).pause();
+  wait_until([&] { return owner_of(c, parent) != 2; });
+  c.machine(2).resume();
+  c.sim.run_for(5s);
+  EXPECT_FALSE(consume_once(c, 2, parent));
+  c.machine(2).disk().clear_failures();
+  c.sim.run_for(10s);
+  EXPECT_EQ(consume_once(c, 2, parent).value().size(), 1U);
+}
+
 TEST_F(ConsumerFailover, OwnersCountsAreOld_ThoseOfItsFollowersApply) {
   const std::string path = "/data/topics/orders/p00000/consumer.deliveries";
   produce(2);
