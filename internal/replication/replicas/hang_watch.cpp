@@ -1,5 +1,6 @@
 #include "internal/replication/replicas/hang_watch.h"
 
+#include "internal/cluster/metastore/catch_up.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::replication {
@@ -11,9 +12,8 @@ Task<void> HangWatch::run(std::function<void()> resumed) {
     if (!has_hung()) continue;
     catching_up_ = true;
     // Without a leader, the node serves what it has, as one that is cut off does.
-    const Deadline deadline = Deadline::after(env_, 2 * silence_);
-    while (!deadline.passed(env_) && !co_await metastore_.barrier(deadline.left(env_)))
-      co_await sleep_for(env_, silence_ / 16);
+    metastore::CatchUp how{2 * silence_, 2 * silence_, silence_ / 16};
+    co_await metastore::catch_up(env_, metastore_, std::move(how));
     catching_up_ = false;
     awake_at_.reset();
     resumed();

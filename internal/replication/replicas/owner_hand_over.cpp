@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/cluster/metastore/catch_up.h"
 #include "internal/replication/replicas/hand_over_rules.h"
 #include "internal/replication/replicas/owner.h"
 #include "pkg/async/timeout.h"
@@ -78,10 +79,10 @@ bool Owner::is_quiet(const Assignment& row) const {
 
 // A stalled disk or a change of leader can hide that a proposal was applied.
 Task<void> Owner::await_current_view() {
-  const Deadline deadline = Deadline::after(context_.env, kOutcomeWaitMax);
-  while (current() && !deadline.passed(context_.env) &&
-         !co_await context_.metastore.barrier(context_.options.silence))
-    co_await sleep_for(context_.env, context_.options.silence / 16);
+  const Nanos silence = context_.options.silence;
+  return metastore::catch_up(
+      context_.env, context_.metastore,
+      {kOutcomeWaitMax, silence, silence / 16, [this] { return static_cast<bool>(current()); }});
 }
 
 Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {

@@ -5,6 +5,7 @@
 #include <set>
 #include <utility>
 
+#include "internal/cluster/metastore/catch_up.h"
 #include "internal/storage/datadir/names.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -186,9 +187,8 @@ void StallWatch::publish() {
 
 // The stall has kept the node from learning which partitions it has lost.
 Task<void> StallWatch::catch_up() {
-  const Deadline deadline = Deadline::after(env_, kCatchUpTimeMax);
-  while (!deadline.passed(env_) && !co_await metastore_.barrier(deadline.left(env_)))
-    co_await sleep_for(env_, kStallTick);
+  metastore::CatchUp how{kCatchUpTimeMax, kCatchUpTimeMax, kStallTick};
+  co_await metastore::catch_up(env_, metastore_, std::move(how));
   --catching_up_;
   publish();
 }
