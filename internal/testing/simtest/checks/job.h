@@ -35,6 +35,7 @@ struct Content {
   bool tagged = false;  // a header has the number; otherwise the id ends with it
   int priority = 0;
   Time delay{0};
+  bool was_resent = false;  // after an unknown outcome, so an earlier attempt may have another id
   // Returns a JSON value of that size, which depends only on the number.
   std::string payload() const;
 };

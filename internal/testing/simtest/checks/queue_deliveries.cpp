@@ -62,9 +62,11 @@ Job* Queue::identify(const Sighting& seen, Span span) {
     return nullptr;
   }
   const Content& sent = job->content;
-  if (seen.id != sent.id || seen.key != sent.key || seen.tagged != sent.tagged ||
-      seen.payload != sent.payload()) {
-    broken(kNotAltered, *job, cat(seen.id, ' ', seen.key, ' ', seen.payload.substr(0, 40)));
+  const bool is_intact =
+      seen.key == sent.key && seen.tagged == sent.tagged && seen.payload == sent.payload();
+  if (!is_intact || seen.id != sent.id) {
+    broken(is_intact && sent.tagged && sent.was_resent ? kStoredOnce : kNotAltered, *job,
+           cat(seen.id, ' ', seen.key, ' ', seen.payload.substr(0, 40)));
     return nullptr;
   }
   if (job->place && *job->place != seen.place) {

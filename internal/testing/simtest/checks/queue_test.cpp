@@ -56,6 +56,25 @@ TEST_F(QueueModel, LeaseRunsOut_TheMessageMayComeAgainWithTheNextCount) {
   EXPECT_THAT(judge.violation(), HasSubstr("failures forgotten"));
 }
 
+TEST_F(QueueModel, EarlierAttemptOfAResentMessage_IsADuplicate) {
+  Content resent = content(1);
+  resent.tagged = resent.was_resent = true;
+  queue.accepted(resent, response(202));
+  Sighting seen = sighting(1);
+  seen.tagged = true;
+  seen.id = "another";
+  deliver(seen);
+  EXPECT_THAT(judge.violation(), HasSubstr("stored twice"));
+}
+
+TEST_F(QueueModel, OtherId_IsAnAlteration) {
+  queue.accepted(content(1), response(202));
+  Sighting seen = sighting(1);
+  seen.id = "another";
+  deliver(seen);
+  EXPECT_THAT(judge.violation(), HasSubstr("altered"));
+}
+
 TEST_F(QueueModel, SecondHolder_IsALostLease) {
   begin();
   deliver(sighting(1, 2));

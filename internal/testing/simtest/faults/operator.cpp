@@ -84,7 +84,9 @@ Task<void> Operator::follow_plan() {
   cluster_.has_faults_to_come = false;
 }
 
-Task<void> Operator::make_fault_last(std::function<bool()> is_over) {
+Task<void> Operator::make_fault_last(std::function<void()> resume_clients,
+                                     std::function<bool()> is_over) {
+  resume_clients_ = std::move(resume_clients);
   for (const sim::Fault& line : cluster_.plan.faults) {
     for (const Action& action : actions()) {
       if (line.kind != cat("lasting:", action.name)) continue;
@@ -148,7 +150,7 @@ void Operator::begin(Cause cause, std::set<int> nodes) {
 
 // After a while, the load balancer avoids a node that has failed by itself.
 Task<void> Operator::let_last() {
-  if (is_over_) (void)is_over_();  // the clients go on
+  if (is_over_) resume_clients_();
   co_await client_.wait(1ms * random_.below(random_.below(2) == 0 ? 2'000 : 12'000));
   if (!is_over_ && random_.below(3) != 0) co_return;
   if (const Incident& fault = cluster_.judge.incidents[*incident_];

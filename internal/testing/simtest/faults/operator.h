@@ -31,8 +31,9 @@ class Operator {
   Task<void> await_founders();
   // Carries out the lines whose time has come, counted from this call.
   Task<void> follow_plan();
-  // Injects the plan's lasting fault, if it has one, and heals it once `is_over` holds.
-  Task<void> make_fault_last(std::function<bool()> is_over);
+  // Injects the plan's lasting fault, if it has one, and heals it once `is_over` holds. Calls
+  // `resume_clients` as the fault begins.
+  Task<void> make_fault_last(std::function<void()> resume_clients, std::function<bool()> is_over);
   Task<void> restart_at_end();
   Task<void> stop_all();
   // Fails the run unless `done` holds within that time.
@@ -83,6 +84,7 @@ class Operator {
   std::string_view action_;
   int node_ = 0;
   sim::Rng random_{0};
+  std::function<void()> resume_clients_;
   std::function<bool()> is_over_;  // empty unless the fault lasts
   std::optional<std::size_t> incident_;
 };

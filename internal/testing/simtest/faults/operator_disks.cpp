@@ -77,7 +77,7 @@ Task<void> Operator::fill(std::vector<int> nodes) {
   begin(kFullDisk, {nodes.begin(), nodes.end()});
   const std::uint64_t percent_left = random_.below(4) == 0 ? 3 : 0;
   if (is_over_ && nodes.size() > 1) cluster_.all_disks_stay_full = true;
-  if (is_over_) (void)is_over_();  // the clients go on
+  if (is_over_) resume_clients_();
   if (is_over_) co_await client_.wait(1ms * random_.below(4'000));
   std::ranges::rotate(nodes, std::ranges::find(nodes, node_));
   for (const int node : nodes) {

@@ -141,6 +141,7 @@ Task<bool> Family::send() {
   if ((reply.status == 200 || reply.status == 202) && ids.size() == contents.size()) {
     for (std::size_t i = 0; i < contents.size(); ++i) {
       if (contents[i].tagged) contents[i].id = ids[i];
+      contents[i].was_resent = reply.unsure;
       top().accepted(contents[i], reply);
     }
     // A node that hangs for longer than the window stores its attempt again when it wakes.

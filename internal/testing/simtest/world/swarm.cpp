@@ -45,10 +45,8 @@ Task<void> Run::direct() {
   for (Family& family : families_) cluster_.client_tasks().spawn("family", family.run());
   co_await operator_.follow_plan();
   co_await await_families(Phase::traffic);
-  co_await operator_.make_fault_last([this] {
-    phase_ = Phase::lasting_fault;
-    return have_finished(Phase::lasting_fault);
-  });
+  co_await operator_.make_fault_last([this] { phase_ = Phase::lasting_fault; },
+                                     [this] { return have_finished(Phase::lasting_fault); });
   phase_ = Phase::healed;
   co_await await_families(Phase::healed);
   std::vector<Queue*> queues;
