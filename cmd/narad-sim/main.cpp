@@ -36,7 +36,7 @@ struct Arguments {
   std::optional<std::uint64_t> every;
   std::uint64_t start = 0;
   std::optional<simtest::WalkFault> fault;
-  bool trace = false, echo = false, list_defects = false;
+  bool trace = false, echo = false, list_defects = false, keeps_going = false;
   std::string scenario = "single-node";
   simtest::Defect defect = simtest::Defect::none;
 };
@@ -66,6 +66,8 @@ Arguments parse(int argc, char** argv) {
   flags.flag("--log", a.echo, "with one of those two, print the logs of the nodes");
   flags.number("--seeds", a.seeds, "run this many seeds; shrink and print the first failure");
   flags.number("--seconds", a.seconds, "run seeds on all processors for this long");
+  flags.flag("--keep-going", a.keeps_going,
+             "with --seconds, print each failure without shrinking it");
   flags.number("--from", a.from, "the first seed of --seeds and --seconds", 0, UINT64_MAX);
   flags.text("--seed-list", a.seed_list, "run the seeds in this file, which must reach every mark");
   flags.text("--mark", a.mark, "print the seeds that reach this coverage mark");
@@ -108,7 +110,14 @@ sim::RunOptions options_of(const Arguments& a) {
   options.first_seed = a.from;
   options.failures_max = 1;
   options.double_events_min = 10'000;
-  options.print = [](const std::string& line) { std::printf("%s\n", line.c_str()); };
+  options.print = [](const std::string& line) {
+    std::printf("%s\n", line.c_str());
+    (void)std::fflush(stdout);  // shrinking may take minutes
+  };
+  if (a.keeps_going) {
+    options.shrink_first = false;
+    options.trace_lines = 0;
+  }
   return options;
 }
 
@@ -250,7 +259,8 @@ int in_workers(unsigned workers, const std::function<Work(unsigned)>& work,
 unsigned processors() { return std::max(1u, std::thread::hardware_concurrency()); }
 
 // Runs seed_at(0), seed_at(1), ... up to the first that is empty, shared among one process for
-// each processor. A process stops at its first failure. Answers the worst exit status.
+// each processor. A process stops at its first failure, unless it is to keep going. Answers the
+// worst exit status.
 int run_shared(const Arguments& a,
                const std::function<std::optional<std::uint64_t>(std::uint64_t)>& seed_at,
                sim::Report& total) {
@@ -259,19 +269,22 @@ int run_shared(const Arguments& a,
     sim::Report sum;
     sim::RunOptions options = options_of(a);
     options.seeds = 1;
+    int status = 0;
     for (std::uint64_t i = w; const auto seed = seed_at(i); i += workers) {
       options.first_seed = *seed;
       const sim::Report report = sim::run_seeds(plans_of(a), scenario_of(a), options);
       add_summary(sum, summary(report));
       if (!report.failures.empty()) {
+        status = 1;
+        if (a.keeps_going) continue;
         std::printf("%s", report.text().c_str());
-        return Work{summary(sum), 1};
+        break;
       }
       if (report.reach.count(a.mark) > 0) {
         std::printf("%s\n", cat("seed ", *seed, " reaches: ", a.mark).c_str());
       }
     }
-    return Work{summary(sum), 0};
+    return Work{summary(sum), status};
   };
   std::vector<std::string> summaries;
   const int worst = in_workers(workers, work, summaries);

@@ -36,6 +36,8 @@ void FreeingWatch::before_freeing(node::Node& node, const sim::SimFs& disk,
   const auto open = node.partitions().find_open(id);
   const Assignment* row = node.broker().view()->assignment(id.topic, id.partition);
   if (!open || row == nullptr || !row->remote.active()) return;
+  // Once tiering is turned off, no copy will be uploaded.
+  if (!node.broker().view()->topics.find(id.topic)->topic.tiered()) return;
   const RemoteLog remote = row->remote;
   const seglog::LogViewPtr view = open->log->view();
   const std::unique_ptr<sim::SimFs> image = disk.clone();

@@ -2,6 +2,7 @@
 #include "internal/testing/simtest/workloads/family.h"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include "internal/testing/simtest/workloads/choices.h"
@@ -28,12 +29,13 @@ std::span<const Family::Operation> Family::operations() {
       {"old_handle", 20, &Family::use_old_handle, {}},
       {"abandon", 10, &Family::abandon, {}},
       {"idle", 3, &Family::idle, {}, false, 0},
+      {"scale_to_zero", 4, &Family::scale_to_zero, {}, false, 0},
       {"build_up", 5, &Family::build_up, {}},
       {"flow", 4, &Family::flow, {}},
       {"repeat", 10, &Family::repeat, {}},
       {"fill", 5, &Family::fill, {}},
       {"delete", 20, &Family::remove, {"DELETE /messages/{id}"}},
-      {"reschedule", 40, &Family::reschedule, {"POST /messages/{id}/reschedule"}},
+      {"reschedule", 40, &Family::reschedule, {"POST /messages/{id}/reschedule"}, false, 6},
       {"purge", 5, &Family::purge, {"POST /purge"}},
       {"redrive",
        20,
@@ -95,10 +97,16 @@ Time Family::longest_delay(const Queue& queue) {
   return expires ? 6s : kLong;
 }
 
+// Draws a state first, so that a backlog does not crowd out the few messages with a history.
 Job* Family::pick(Queue& queue, const std::function<bool(const Job&)>& test) {
-  std::vector<Job*> jobs = queue.open();
-  std::erase_if(jobs, [&](const Job* job) { return !test(*job); });
-  return jobs.empty() ? nullptr : one_of(jobs);
+  std::map<std::tuple<bool, bool, std::int64_t>, std::vector<Job*>> by_state;
+  for (Job* job : queue.open()) {
+    if (test(*job))
+      by_state[{job->lease.has_value(), job->due.from > now(), job->failures_min}].push_back(job);
+  }
+  if (by_state.empty()) return nullptr;
+  const auto state = static_cast<std::ptrdiff_t>(random_.below(by_state.size()));
+  return one_of(std::next(by_state.begin(), state)->second);
 }
 
 Request Family::sqs(const Queue& queue, std::string action, Members members) {
@@ -141,10 +149,13 @@ Task<void> Family::step(bool only_basic) {
   std::vector<Queue*> targets;
   for (Queue& queue : queues_)
     targets.insert(targets.end(), queue.source() != nullptr ? 1 : 5, &queue);
-  Queue& queue = *one_of(targets);
+  const bool follows_edit = edited_ != nullptr && chance(75);
+  Queue& queue = follows_edit ? *edited_ : *one_of(targets);
+  if (!follows_edit) edited_ = nullptr;
   const Time used_at = std::exchange(used_at_[queue.name()], now());
-  const Operation* operation = draw_operation(
-      only_basic, used_at > 0s && cluster_.has_owners_since(queue.name()) > used_at && chance(70));
+  const bool has_new_owner = used_at > 0s && cluster_.has_owners_since(queue.name()) > used_at;
+  const Operation* operation =
+      draw_operation(only_basic, follows_edit || (has_new_owner && chance(70)));
   current_ = &queue;
   cluster_.judge.reach.hit(cat("operation: ", operation->name));
   record_features(queue, *operation);

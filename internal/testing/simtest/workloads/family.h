@@ -33,7 +33,8 @@ class Family {
     Task<void> (Family::*run)(Queue&);
     std::vector<std::string_view> routes;  // below /v1/topics/{topic}
     bool is_basic = false;                 // every family has it, and it needs no particular node
-    // As the first request to a new owner, which may have yet to rebuild what it needs.
+    // As the first request to a new owner, which may have yet to rebuild what it needs, or as one
+    // of the first after an edit, which meet the state that the old settings have left.
     std::uint32_t first_weight = 1;
   };
   static std::span<const Operation> operations();
@@ -126,6 +127,7 @@ class Family {
   Task<void> long_poll(Queue& queue);
   Task<void> hang_up(Queue& queue);
   Task<void> idle(Queue& queue);
+  Task<void> scale_to_zero(Queue& queue);
 
   // settlements.cpp
   Task<Reply> send_settlement(Queue& queue, Lease lease, Settlement how);
@@ -189,6 +191,7 @@ class Family {
   std::size_t large_bytes_left_ = 3U << 20U, reminders_left_ = 20;
   std::vector<std::pair<Time, Content>> recent_;  // accepted within the deduplication window
   std::optional<Received> polled_;
+  Queue* edited_ = nullptr;              // until an operation turns to another topic
   std::map<std::string, Time> used_at_;  // by topic, the start of its last operation
   std::vector<std::pair<std::set<std::size_t>, Span>> peeks_;  // the dashboard's, yet to be judged
 };

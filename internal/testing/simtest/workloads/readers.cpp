@@ -92,9 +92,11 @@ Task<std::vector<Queue::Difference>> Family::find_differences(Queue& queue) {
   co_return differences;
 }
 
-// A topic and its dead letters must come to agree with the model.
+// A topic and its dead letters must come to agree with the model. Over a slow link, many copies
+// take long, so the limit is on the time without progress.
 Task<void> Family::audit(Queue& queue) {
-  for (Patience patience(cluster_, kSettlingTime);;) {
+  std::size_t fewest = SIZE_MAX;
+  for (std::optional<Patience> patience;;) {
     const Audit audit{now(), queue.doubts()};
     const std::vector<Queue::Difference> differences = co_await find_differences(queue);
     if (differences.empty() && audit.doubts == queue.doubts()) {
@@ -102,7 +104,9 @@ Task<void> Family::audit(Queue& queue) {
         audits_[each] = audit;
       co_return;
     }
-    if (co_await patience.again()) continue;
+    if (differences.size() < fewest) patience.emplace(cluster_, kSettlingTime);
+    fewest = std::min(fewest, differences.size());
+    if (co_await patience->again()) continue;
     for (const Queue::Difference& difference : differences) difference.queue->broken(difference);
     co_return;
   }

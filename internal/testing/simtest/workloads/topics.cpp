@@ -139,7 +139,7 @@ Task<void> Family::recreate(Queue&) {
     if (reply.status != 204 && !reply.unsure)
       queue->fail(kTrueResponse, "a deletion gets " + reply.text);
   }
-  current_ = top_ = child_ = nullptr;
+  current_ = edited_ = top_ = child_ = nullptr;
   queues_.clear();
   recent_.clear();
   co_await create_topics();
@@ -192,12 +192,16 @@ Task<void> Family::relink(Queue&) {
 
 Task<void> Family::edit(Queue& queue) {
   Members patch = draw_settings(queue.name(), 30);
+  if (queue.dead_letters() != nullptr && chance(30))
+    patch["max_deliveries"] = cat(random_.range(1, 3));
   // The model applies the settings of the time at which it learns that a lease has run out.
   const auto is_about_failures = [](const auto& member) {
     return member.first.starts_with("redelivery") || member.first == "max_deliveries";
   };
   if (std::ranges::any_of(patch, is_about_failures)) co_await come_to_rest(queue);
-  if (!patch.empty()) co_await change(queue, std::move(patch));
+  if (patch.empty()) co_return;
+  co_await change(queue, std::move(patch));
+  edited_ = &queue;
 }
 
 // Only SQS allows a retention that ends during a run.

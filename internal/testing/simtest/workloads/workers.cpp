@@ -238,4 +238,17 @@ Task<void> Family::idle(Queue& queue) {
   co_await counts(queue);
 }
 
+// No worker runs. Jobs arrive during the next stop or fault, and only an autoscaler asks for them.
+Task<void> Family::scale_to_zero(Queue& queue) {
+  const auto is_calm = [this] { return cluster_.healthy_since() <= now(); };
+  for (int left = 100; left > 0 && is_calm(); --left) co_await client_.wait(100ms);
+  if (is_calm()) co_return;
+  co_await client_.wait(1ms * random_.below(1'500));
+  for (std::uint64_t left = random_.range(1, 3); left > 0; --left) (void)co_await send();
+  for (std::uint64_t left = random_.range(2, 6); left > 0; --left) {
+    co_await client_.wait(1s * random_.range(2, 6));
+    co_await counts(queue);
+  }
+}
+
 }  // namespace narad::simtest::swarm
