@@ -72,6 +72,10 @@ std::string why_it_keeps_space(Cluster& cluster, const Queue& queue) {
   for (const int node : cluster.joined()) {
     for (const std::string& disk : cluster.disks()) {
       for (std::uint32_t partition = 0; partition < settings.partitions; ++partition) {
+        // Such records are no finished work, and full disks can keep them from their commit.
+        if (cluster.all_disks_stay_full &&
+            cluster.has_uncommitted(node, {queue.name(), PartitionId(partition)}))
+          continue;
         const std::string path = cat(disk, "/topics/", queue.name(), '/',
                                      partition_directory_name(PartitionId(partition)), '/');
         const std::uint64_t bytes = frame_bytes_in(cluster.machine(node).disk(), path);

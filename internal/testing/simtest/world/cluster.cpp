@@ -211,6 +211,12 @@ bool Cluster::has_applied(int node, RaftIndex index) const {
          machine(node).component<Process>().node.broker().view()->applied >= index;
 }
 
+bool Cluster::has_uncommitted(int node, const TopicPartition& id) const {
+  if (!is_ready(node)) return false;
+  const auto open = machine(node).component<Process>().node.partitions().find_replica(id);
+  return open && open->log->view()->hwm > open->log->hwm();
+}
+
 bool Cluster::is_in_sync() const {
   bool all = true;
   each_log(newest_.get(), [&](const LogName&, const Topic&, const Assignment& row) {

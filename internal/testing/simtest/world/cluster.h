@@ -67,6 +67,8 @@ class Cluster {
   bool is_ready(int node) const;
   // Whether the node is ready, and knows the metadata up to that entry.
   bool has_applied(int node, RaftIndex index) const;
+  // Whether its replica ends with records that wait for their commit.
+  bool has_uncommitted(int node, const TopicPartition& id) const;
   bool is_stopping(int node) const;
   // Whether every replica is in sync, apart from those that a move is adding.
   bool is_in_sync() const;
