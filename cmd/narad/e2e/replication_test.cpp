@@ -160,8 +160,8 @@ TEST(ReplicationCommands, InSyncLogsAreLost_OperatorSeesItAndPromotesAReplica) {
   EXPECT_THAT(narad({"sub", "t", "--count=1"}).out, HasSubstr("kept"));
 }
 
-TEST(ReplicationCommands, LastOwnerNeverReturns_PromotingAllLetsConsumersGoOn) {
-  Cluster cluster({.env = {{"NARAD_TIMING_DEAD_AFTER", "3s"}}});
+TEST(ReplicationCommands, LastOwnerNeverReturns_PromotingAllLetsConsumersGoOnBeforeItsDeadMark) {
+  Cluster cluster({.env = {{"NARAD_TIMING_DEAD_AFTER", "10m"}}});
   ASSERT_TRUE(cluster.start()) << cluster.why();
   ASSERT_TRUE(create_with_copies(cluster, "t", 3, R"("partitions":3)"));
   Producers producers(cluster, "t", 1, "job ");

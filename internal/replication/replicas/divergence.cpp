@@ -102,8 +102,10 @@ Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const
   if (incomplete) return {Step::wait, silent};
   if (row.in_sync.size() >= min_in_sync + silent.size()) return {Step::drop, silent};
   // An owner that loses its followers one after the other leaves such a set. With proof, its
-  // successor need not wait for the dead mark before it lets a spare catch up.
-  if (proven) return {Step::write, {}, short_log ? committed : Offset(0)};
+  // successor need not wait for the dead mark before it lets a spare catch up. Nor need the replica
+  // that an operator has promoted without the silent members.
+  if (proven || (loss_accepted && row.promoted_epoch == row.owner_epoch))
+    return {Step::write, {}, short_log ? committed : Offset(0)};
   return {Step::wait, silent};
 }
 

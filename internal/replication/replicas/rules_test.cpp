@@ -287,6 +287,18 @@ TEST(Takeover, SilentMemberThatCannotBeDropped_IsPassedOnlyWithProofAndASpare) {
   EXPECT_EQ(step(Completeness::unknown, 1), Takeover::Step::wait);
 }
 
+TEST(Takeover, PromotedOwner_PassesASilentMemberBeforeItsDeadMarkButItsSuccessorDoesNot) {
+  Assignment row = row_with("ab");
+  const MemberAnswer silent{row.in_sync.back(), std::nullopt};
+  const auto step = [&] {
+    return decide_takeover(row, 2, log_with(1, 5), Completeness::unknown, {silent}, 1).step;
+  };
+  row.promoted_epoch = row.owner_epoch = RaftIndex(2);
+  EXPECT_EQ(step(), Takeover::Step::write);
+  row.owner_epoch = RaftIndex(3);
+  EXPECT_EQ(step(), Takeover::Step::wait);
+}
+
 TEST(OldFiles, RecordsAfterTheCut_AreLostIfKnownCommittedOrGivenUpByAPromotion) {
   seglog::LogView log;
   log.sealed = std::make_shared<std::vector<seglog::SegmentInfo>>();
