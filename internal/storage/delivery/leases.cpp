@@ -329,7 +329,11 @@ SettleStatus LeaseTable::extend_late(Nanos now, Lease lease, Nanos visibility) {
       has_run_out && !expired->counted && !last.ran_out && uncounted(offset) > 0;
   // A release or a reschedule is final, unless this lease is known to have run out after it.
   const bool was_taken = is_rescheduled(offset) || uncounted(offset) > (was_excused ? 1U : 0U);
-  if (was_taken && !(has_run_out && last.ran_out)) return SettleStatus::stale;
+  const bool ran_out_last = has_run_out && last.ran_out &&
+                            std::none_of(expired_.rbegin(), expired, [&](const Expired& later) {
+                              return later.lease.offset == offset;
+                            });
+  if (was_taken && !ran_out_last) return SettleStatus::stale;
   LeaseMarks marks;
   if (has_run_out) marks.holder = holders_.intern(now, expired->holder);
   // The lease continues a delivery. In doubt, that has been counted.

@@ -108,9 +108,12 @@ TEST(LeaseTable, LateExtend_UndoesNoReleaseAndNoReschedule) {
   ASSERT_EQ(b.table.reschedule(b.now, leases[1].offset, b.now), RescheduleStatus::done);
   for (const Lease& lease : leases)
     EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::stale);
-  const Lease next = b.one();
+  const std::vector<Lease> later = b.take(2);
   b.now += kVisibility;
-  EXPECT_EQ(b.table.extend_late(b.now, next, 5s), SettleStatus::done);
+  for (const Lease& lease : leases)
+    EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::stale);
+  for (const Lease& lease : later)
+    EXPECT_EQ(b.table.extend_late(b.now, lease, 5s), SettleStatus::done);
 }
 
 TEST(LeaseTable, LateAck_IsRefusedOnlyWhileTheDeadLetterIsBeingStored) {
