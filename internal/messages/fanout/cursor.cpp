@@ -171,7 +171,9 @@ Task<Result<storage::Pin>> Cursor::open_parent() {
 // record to copy, so that an idle partition stays closed.
 Task<Result<void>> Cursor::adopt_collected() {
   NARAD_CO_TRY(const storage::Pin pin, co_await open_parent());
-  if (pin->role) {
+  if (const auto role = pin->role) {
+    // That cursor may be beyond the watermark until the records from before are committed again.
+    co_await role->await_collection(Deadline::after(env_, storage::CopyGate::kPatience));
     NARAD_CO_TRY(const LinkRecords records, co_await read_records(pin->directory));
     const FanoutCursor* stored = cursor_of(records, {spec_.child, to_hex16(spec_.epoch)});
     if (stored != nullptr && stored->next > progress_->next()) {
