@@ -92,8 +92,14 @@ api::Readiness Node::Impl::readiness() const {
     for (const auto& partition : partitions->open_now()) {
       const storage::Standing standing = partition->standing();
       if (standing.blocked) r.waiting_for.push_back(cat("leases: ", standing.blocked->text()));
-      if (standing.awaited && ++awaiting <= kAwaitingNamedMax)
-        r.waiting_for.push_back(cat("consumers: ", standing.awaited->text()));
+      const TopicPartition& id = partition->id;
+      const bool awaits = standing.awaited || (replicas && replicas->awaits_silent_member(id));
+      if (awaits && ++awaiting <= kAwaitingNamedMax) {
+        r.waiting_for.push_back(standing.awaited
+                                    ? cat("consumers: ", standing.awaited->text())
+                                    : cat("consumers: partition ", to_string(id),
+                                          " takes no commits: ", replicas->why_waiting(id)));
+      }
       if (partition->log->latched()) {
         r.waiting_for.push_back(
             cat("partition ", to_string(partition->id), ": ", partition->log->latched_text()));

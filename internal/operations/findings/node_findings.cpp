@@ -39,7 +39,7 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
       "Check the disk. Delivery resumes by itself after the topic's visibility timeout."}},
     {"consumers:",
      {Severity::critical, "partitions_offline",
-      "Consumers wait for a node that may know of later leases and acks.",
+      "Consumers wait for a node that may have later messages, leases or acks.",
       "Start that node. If it is lost for good, go on with narad cluster promote-replica --all."}},
     {"dispatch:",
      {Severity::warning, "dispatch_behind", "Accepted messages do not reach their partitions.",

@@ -225,13 +225,14 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
   const Error silent(Errc::unavailable,
                      cat("its in-sync replica on ", nodes_of(takeover.members),
                          " does not answer, and may hold records that the owner lacks"));
+  awaits_silent_member_ = takeover.step == Takeover::Step::wait;
   switch (takeover.step) {
     case Takeover::Step::hand_over: {
       NARAD_CO_TRY(co_await give_to_longer_log(row, takeover.members.front()));
       co_return false;
     }
     case Takeover::Step::wait:
-      refuse(silent.text());
+      refuse(cat(silent.text(), ": ", remedy_for_silence()));
       co_return silent;
     case Takeover::Step::drop: {
       if (!core_.may_drop_silent(asked_at, context_.env.clock.mono())) co_return silent;

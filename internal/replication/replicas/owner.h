@@ -43,6 +43,8 @@ class Owner final : public storage::ReplicaRole,
   bool is_collecting() const override;
   Task<void> await_collection(Deadline deadline) override;
   std::string why_waiting() const override { return core_.refusal(); }
+  // Whether only the return of a silent member, or a promotion, lets it begin its epoch.
+  bool awaits_silent_member() const { return awaits_silent_member_ && current(); }
   void call_followers() override;
   bool busy() const override;
   Task<void> stop() override;
@@ -166,6 +168,7 @@ class Owner final : public storage::ReplicaRole,
   Task<void> collect();
   void begin_serving();
   std::optional<Error> why_consumers_wait() const;
+  std::string remedy_for_silence() const;
   bool may_begin_journal() const;
   // Lets the journal write in the current epoch, with or without its marker.
   void begin_journal();
@@ -221,6 +224,7 @@ class Owner final : public storage::ReplicaRole,
   Nanos led_since_{0};
   bool withholds_ = false;  // leases and settlements, until it has collected
   bool is_stuck_ = false;   // requests need not wait for that
+  bool awaits_silent_member_ = false;
 
   Event decide_;       // wakes run()
   Event news_;         // wakes the senders

@@ -116,11 +116,15 @@ void Owner::keep_granted_leases() {
 
 std::optional<Error> Owner::why_consumers_wait() const {
   if (!withholds_ || !is_stuck_ || silent_.empty()) return std::nullopt;
-  return Error(Errc::unavailable,
-               cat("partition ", to_string(id_), " waits for ", nodes_of(silent_),
-                   ", which does not answer and may know of later leases and acks: start it, or if "
-                   "it is lost for good, run narad cluster promote-replica ",
-                   id_.topic, ' ', id_.partition));
+  return Error(
+      Errc::unavailable,
+      cat("partition ", to_string(id_), " waits for ", nodes_of(silent_),
+          ", which does not answer and may know of later leases and acks: ", remedy_for_silence()));
+}
+
+std::string Owner::remedy_for_silence() const {
+  return cat("start it, or if it is lost for good, run narad cluster promote-replica ", id_.topic,
+             ' ', id_.partition);
 }
 
 Task<void> Owner::await_serving() {

@@ -130,6 +130,11 @@ std::string Service::why_waiting(const TopicPartition& id) const {
   return owner != nullptr ? owner->why_waiting() : std::string();
 }
 
+bool Service::awaits_silent_member(const TopicPartition& id) const {
+  const Owner* owner = owner_of(context_.partitions.find_open(id));
+  return owner != nullptr && owner->awaits_silent_member();
+}
+
 std::size_t Service::count_waiting() const {
   const auto waits = [this](const std::shared_ptr<storage::OpenPartition>& open) {
     const Owner* owner = owner_of(open);

@@ -36,7 +36,9 @@ class Service final : private storage::ReplicaHost {
                                        Incarnation incarnation);
   // Returns why a partition that is open here as its owner takes no commits, or an empty string.
   std::string why_waiting(const TopicPartition& id) const;
-  // Returns the number of this node's partitions that have such a reason.
+  // Whether that reason is a silent member that the owner may not pass.
+  bool awaits_silent_member(const TopicPartition& id) const;
+  // Returns the number of this node's partitions that take no commits.
   std::size_t count_waiting() const;
   // Returns the progress of the moves of the partitions that this node owns.
   std::vector<wire::MoveReport> move_reports() const;

@@ -96,6 +96,20 @@ TEST_F(PlannedWork, NodesStopInTurn_TheOthersWaitForTheLastOwnerAndNameIt) {
   EXPECT_EQ(progress(parent).backlog, 0U);
 }
 
+TEST_F(PlannedWork, NodesStopInTurn_TheLastOwnerWaitsForItsFollowerAndNamesIt) {
+  stop_in_turn();
+  boot({2, 3});
+  ASSERT_EQ(owner_of(c, parent), 2);
+  (void)consume_once(c, 2, parent);
+  c.sim.run_for(5s);
+  const auto names_the_node =
+      Contains(::testing::AllOf(HasSubstr("consumers: "), HasSubstr("on n1 does not answer"),
+                                HasSubstr("narad cluster promote-replica orders 0")));
+  EXPECT_THAT(c.broker(2).readiness().waiting_for, names_the_node);
+  boot({1});
+  EXPECT_THAT(c.broker(2).readiness().waiting_for, IsEmpty());
+}
+
 TEST_F(PlannedWork, TheLastOwnerLearnsOfItsSuccessorAfterItsStart_ItsCountsHold) {
   replicate();
   produce(2);
