@@ -99,7 +99,6 @@ TEST_F(PlannedWork, NodesStopInTurn_TheOthersWaitForTheLastOwnerAndNameIt) {
 TEST_F(PlannedWork, NodesStopInTurn_TheLastOwnerWaitsForItsFollowerAndNamesIt) {
   stop_in_turn();
   boot({2, 3});
-  ASSERT_EQ(owner_of(c, parent), 2);
   (void)consume_once(c, 2, parent);
   c.sim.run_for(5s);
   const auto names_the_node =

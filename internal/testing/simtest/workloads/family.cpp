@@ -29,7 +29,7 @@ std::span<const Family::Operation> Family::operations() {
       {"old_handle", 20, &Family::use_old_handle, {}},
       {"abandon", 10, &Family::abandon, {}},
       {"idle", 3, &Family::idle, {}, false, 0},
-      {"scale_to_zero", 4, &Family::scale_to_zero, {}, false, 0},
+      {"scale_to_zero", 8, &Family::scale_to_zero, {}, false, 0},
       {"build_up", 5, &Family::build_up, {}},
       {"flow", 4, &Family::flow, {}},
       {"repeat", 10, &Family::repeat, {}},
