@@ -446,7 +446,8 @@ void Node::Impl::open_queues() {
                                         *wal_wait,
                                         fanout->range_reader(),
                                         std::bind_front(&FanoutParts::lag, fanout.get()),
-                                        [this] { return confirmed_time(); }};
+                                        [this] { return confirmed_time(); },
+                                        [this] { return why_not_for_consumers(); }};
   queues = std::make_unique<queue_admin::Service>(env, node_id, uses, options.delayed_messages_max);
 }
 

@@ -53,6 +53,10 @@ Task<Result<void>> Owners::repeat(const Topic& topic, PartitionId partition, Ask
     const Result<void> reachable = check_reachable(row.owner_node);
     if (is_skipped(policy.skip, row, reachable.has_value())) co_return ok();
     NARAD_CO_TRY(reachable);
+    if (row.owner_node == node_id_ && row.replicated()) {
+      if (const std::string why = why_replaced_(); !why.empty())
+        co_return Error(Errc::unavailable, why + ": ask another node");
+    }
     Task<Result<void>> asking = attempt(row, row.owner_node == node_id_);
     std::optional<Result<void>> done;
     if (policy.cancels) {

@@ -33,15 +33,22 @@ struct AskPolicy {
 
 class Owners {
  public:
+  // Returns why other nodes may have taken over this one's replicated partitions, or "".
+  using WhyReplaced = std::function<std::string()>;
   // `metastore` must outlive this object.
-  Owners(Env& env, std::string node_id, metastore::Proposer& metastore, bool has_peers)
-      : env_(env), node_id_(std::move(node_id)), metastore_(metastore), has_peers_(has_peers) {}
+  Owners(Env& env, std::string node_id, metastore::Proposer& metastore, bool has_peers,
+         WhyReplaced why_replaced)
+      : env_(env),
+        node_id_(std::move(node_id)),
+        metastore_(metastore),
+        has_peers_(has_peers),
+        why_replaced_(std::move(why_replaced)) {}
 
   // One attempt. `is_local` says whether this node is the owner in `row`, which outlives the task.
   template <class T>
   using Call = std::function<Task<Result<T>>(const Assignment& row, bool is_local)>;
   // `topic` must outlive the task. Errors: not_found, owner_down, unavailable (the call was
-  // cancelled), and those of the last attempt.
+  // cancelled, or this node may have been replaced), and those of the last attempt.
   template <class T>
   Task<Result<T>> ask(const Topic& topic, PartitionId partition, AskPolicy policy, Call<T> call) {
     T value{};
@@ -72,6 +79,7 @@ class Owners {
   const std::string node_id_;
   metastore::Proposer& metastore_;
   const bool has_peers_;
+  const WhyReplaced why_replaced_;
 };
 
 }  // namespace narad::queue_admin

@@ -18,7 +18,7 @@ Service::Service(Env& env, std::string node_id, Uses uses, std::uint64_t delayed
     : env_(env),
       node_id_(std::move(node_id)),
       uses_(std::move(uses)),
-      owners_(env, node_id_, uses_.metastore, uses_.remote != nullptr),
+      owners_(env, node_id_, uses_.metastore, uses_.remote != nullptr, uses_.why_replaced),
       delay_limit_(env, uses_.broker, delayed_max) {}
 
 Task<bool> Service::await_own_messages(metastore::TopicRowPtr topic,

@@ -33,6 +33,7 @@ class Service final : public messages::Queues {
     std::function<Task<std::vector<ChildLag>>(metastore::ViewPtr, std::string parent)> lags;
     // Returns the node's time, unless it may differ from that of the other members.
     std::function<std::optional<UnixMillis>()> confirmed_time;
+    Owners::WhyReplaced why_replaced;
   };
   Service(Env& env, std::string node_id, Uses uses, std::uint64_t delayed_max);
 

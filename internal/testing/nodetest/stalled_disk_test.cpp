@@ -172,6 +172,20 @@ TEST_P(StalledDisk, HandOverMeetsTheStall_ConfirmsNoAckThatIsLost) {
   EXPECT_NE(confirmed, settle(well, SettleMode::ack).has_value());
 }
 
+TEST_P(StalledDisk, ReplacedOwner_ShowsNoMessageOfItsFormerPartitions) {
+  produce(well, used);
+  c.sim.run_for(1s);
+  const metastore::TopicRowPtr before = c.broker(sick).view()->topics.get("used");
+  const auto owned =
+      std::ranges::count(before->assignments, cat("n", sick), &Assignment::owner_node);
+  ASSERT_GT(owned, 0);
+  stall("/");
+  c.sim.run_for(12s);
+  const auto page = c.on(sick, c.running(sick).node.queues().peek(before, {}));
+  ASSERT_TRUE(page) << page.error().text();
+  EXPECT_EQ(std::ssize(page.value().unavailable), owned);
+}
+
 TEST_P(StalledDisk, DiskReturnsBeforeTheMetadataIsCurrent_TheNodeLeasesNothingOfItsOwn) {
   produce(well, used);
   c.sim.run_for(1s);

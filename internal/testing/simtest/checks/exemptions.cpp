@@ -52,7 +52,7 @@ constexpr BreachRule kExemptions[] = {
      kReplicaOnPath, overdue, 0s},
     {"a peek of a replaced owner", "guarantees.md",
      "keeps leasing until it learns that it was replaced", kPeekIsWhole, all,
-     kSilence | kStalledDisk | kDiskErrors, kFormerOwner, sighting, 0s},
+     kSilence | kDiskErrors, kFormerOwner, sighting, 0s},
     {"a copy from a mirror", "guarantees.md",
      "the node that accepted it fails, and its mirrors dispatch it too", kStoredOnce,
      without_window, kNodeFailure, kEntrance, produce, 6s},
