@@ -107,7 +107,7 @@ void Owner::describe(storage::Standing& standing) const {
   standing.handing_over =
       core_.handing() >= Handing::settling || context_.stop >= Stop::handing_over;
   standing.hung = context_.hangs.doubts_ownership();
-  standing.collecting = withholds_;
+  standing.collecting = withholds_ || may_be_replaced_;
   standing.awaited = why_consumers_wait();
 }
 

@@ -186,6 +186,21 @@ TEST_P(StalledDisk, ReplacedOwner_ShowsNoMessageOfItsFormerPartitions) {
   EXPECT_EQ(std::ssize(page.value().unavailable), owned);
 }
 
+TEST_P(StalledDisk, OwnerResignsBeforeItNoticesTheStall_ShowsNoMessageOfThatPartition) {
+  const metastore::TopicRowPtr before = c.broker(sick).view()->topics.get("used");
+  PartitionId partition(0);
+  const auto is_owner = [&] {
+    return c.broker(well).view()->assignment("used", partition)->owner_node == cat("n", sick);
+  };
+  while (!is_owner()) partition = partition.next();
+  stall("/");
+  ASSERT_TRUE(c.on(well, c.broker(well).produce(message_for(used, partition, "job"))));
+  ASSERT_TRUE(c.sim.run_until([&] { return !is_owner(); }, 20s));
+  const auto page = c.on(sick, c.running(sick).node.queues().peek(before, {}));
+  ASSERT_TRUE(page) << page.error().text();
+  EXPECT_THAT(page.value().unavailable, ::testing::Contains(::testing::Key(partition)));
+}
+
 TEST_P(StalledDisk, DiskReturnsBeforeTheMetadataIsCurrent_TheNodeLeasesNothingOfItsOwn) {
   produce(well, used);
   c.sim.run_for(1s);
