@@ -1,5 +1,5 @@
-// Waiting for a current view, for callers that go on with an old one if no leader responds.
 #pragma once
+// Waiting for a current view, for callers that go on with an old one if no leader responds.
 
 #include <functional>
 

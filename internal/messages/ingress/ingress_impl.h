@@ -1,5 +1,5 @@
-// The state of Ingress, which only ingress.cpp and ingress_upkeep.cpp include.
 #pragma once
+// The state of Ingress, which only ingress.cpp and ingress_upkeep.cpp include.
 
 #include <algorithm>
 #include <deque>

@@ -99,7 +99,7 @@ bool Queue::check_delivery(Job& job, const Sighting& seen, const Response& respo
   } else if (job.lease) {
     promise = kLeaseHolds;
   } else if (job.rejected) {
-    promise = kSettlementHolds;
+    promise = kFailuresKept;  // a rejection is stored with the counts
   } else if (at < job.due.from - kRounding) {
     promise = job.due_is_delay ? kDelayHolds : kWaitHolds;
   } else if (must_die(job) || (seen.count > 0 && seen.count <= job.failures_min)) {

@@ -82,12 +82,14 @@ Task<Queue*> Family::create(std::string name, Members fixed) {
   if (!fixed.contains("replica"))
     fixed["partitions"] = cat(chance(name == name_ ? 50 : 80) ? 1 : random_.range(2, 3));
   Reply reply;
+  bool may_exist = false;
   for (unsigned attempt = 0; reply.status != 201 && reply.status != 200; ++attempt) {
     if (attempt > 20) co_await client_.give_up(cat(name, " cannot be created: ", reply.text));
     Members settings = fixed;
     settings.merge(draw_settings(name, 80 - 4 * attempt));
     reply = co_await client_.insist({"POST", "/v1/topics", to_json(settings)});
-    if (reply.status != 201 && reply.unsure)
+    may_exist |= reply.unsure;  // and the node that is asked may not know that yet
+    if (reply.status != 201 && may_exist)
       reply = co_await client_.insist({"GET", "/v1/topics/" + name});
   }
   cluster_.judge.forget(name);
