@@ -113,6 +113,17 @@ class ReplicaPlanner {
     return !limits_.held.empty() && limits_.held.contains(item.id());
   }
 
+  // Whether it has too few replicas, other than because the move that added them was aborted.
+  bool awaits_more_replicas(const Item& item) const {
+    if (planned_replicas(*item.row).size() >= item.topic->replication_factor) return false;
+    bool was_adding = false;
+    state_.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& move) {
+      if (move->topic == item.topic->name && move->partition == item.partition)
+        was_adding = move->reason == kReplicationFactor;
+    });
+    return !was_adding;
+  }
+
   // Counts a running move. Returns false if it is to be aborted.
   bool follow_move(const Item& item) {
     const Assignment& row = *item.row;
@@ -160,7 +171,9 @@ class ReplicaPlanner {
     };
     ReplicaList kept = planned_replicas(row);
     // An operator who aborts a move has not asked to go without a copy.
-    if (!urgent && is_held(item) && std::ranges::none_of(row.replicas, lost)) return kept;
+    if (!urgent && is_held(item) && std::ranges::none_of(row.replicas, lost) &&
+        !awaits_more_replicas(item))
+      return kept;
     // A queued plan is about to name the replicas.
     if (kept.size() != factor && (row.moving() || !metastore::in_running_plan(state_, row)))
       item.reason = kReplicationFactor;

@@ -235,6 +235,27 @@ TEST_F(ReplicaPlans, AbortedMove_HoldsBackADrainUntilThePartitionMovesAgain) {
   EXPECT_TRUE(held_partitions(state, UnixMillis(3), kHoldAborted).empty());
 }
 
+TEST_F(ReplicaPlans, AbortedMove_HoldsBackMoreReplicasOnlyIfItWasAddingThem) {
+  const auto abort = [&] {
+    ASSERT_TRUE(
+        run(metastore::ClearTarget{"t", Incarnation(7), PartitionId(0), "", row("t").move_id,
+                                   cat(metastore::kAbortedBy, "me"), UnixMillis(1)})
+            .done());
+    limits.held = held_partitions(state, UnixMillis(2), kHoldAborted);
+    ASSERT_EQ(limits.held.size(), 1U);
+  };
+  add("t", {"n1", "n2"});
+  metastore::SetTarget order{"t", Incarnation(7), PartitionId(0), "n1", RaftIndex(0), "",
+                             "",  "operator"};
+  order.replicas = on({"n1", "n3"});
+  ASSERT_TRUE(run(order).done());
+  abort();
+  set_factor("t", 3);
+  EXPECT_THAT(planned(), ::testing::AllOf(::testing::StartsWith("n1n2"), ::testing::SizeIs(6)));
+  abort();
+  EXPECT_EQ(planned(), "n1n2");
+}
+
 TEST(ManyReplicas, NodeJoins_ItGetsItsShareInABoundedNumberOfPlans) {
   constexpr std::size_t kPartitions = 20'000;
   MembersFixture f(3);
