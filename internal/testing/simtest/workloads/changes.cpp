@@ -40,8 +40,14 @@ Task<void> Family::purge(Queue& queue) {
   const Reply reply = co_await client_.insist(request);
   if (reply.status != 200)
     co_await client_.give_up(cat("a purge of ", queue.name(), " gets ", reply.text));
-  if (through_sqs) recent_.clear();  // it forgets the deduplication ids
   queue.purged(reply);
+  if (!through_sqs) co_return;
+  // It forgets the deduplication ids, so an attempt that a fault still holds up is stored again.
+  recent_.clear();
+  if (&queue != top_ || !cluster_.judge.has_failure_in(reply.span)) co_return;
+  for (const Job* job : queue.all()) {
+    if (job->content.was_resent) queue.maybe_accepted(Content(job->content));
+  }
 }
 
 Task<void> Family::redrive(Queue& queue) {
