@@ -32,11 +32,12 @@ std::vector<RemoteSegment> strays_among(const RemoteLog& remote,
 // this cluster's history has freed the records below `settled`.
 class Comparison {
  public:
-  Comparison(Context& context, Place place, std::shared_ptr<Partition> log,
+  Comparison(Context& context, Place place, const storage::Pin& pin,
              const std::vector<RemoteSegment>& listed, Offset settled)
       : context_(context),
         place_(std::move(place)),
-        log_(std::move(log)),
+        log_(pin->log),
+        directory_(pin->directory),
         end_(log_->hwm()),
         settled_(settled),
         own_(chain_of(place_.remote(), listed)),
@@ -133,8 +134,11 @@ class Comparison {
     }
     NARAD_CO_TRY(const ReadBatch batch, co_await log_->read(offset, 1, 0));
     if (batch.records.empty() || batch.records.front().offset != offset) co_return Digest();
-    const StoredRecord& record = batch.records.front();
-    co_return Digest(seglog::record_digest(record.commit_time, record.key, record.payload));
+    // That read repairs damage, but gives a carried record the time of its first commit.
+    auto job = [&fs = context_.env.fs, directory = directory_, view = log_->view(), offset] {
+      return seglog::digest_on_disk(fs, directory, *view, offset);
+    };
+    co_return co_await blocking(context_.env, "tiering: compare a record", std::move(job));
   }
 
   Task<Result<Digest>> digest_in(RemoteSegment object, Offset offset) {
@@ -163,6 +167,7 @@ class Comparison {
   Context& context_;
   const Place place_;
   const std::shared_ptr<Partition> log_;
+  const std::string directory_;
   const Offset end_;  // of the local log
   const Offset settled_;
   const Chain own_;
@@ -281,7 +286,7 @@ Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> pr
     co_return Error(Errc::conflict, "the partition is changing");
   const Offset settled =
       std::max(settled_below(found.proofs, claim), settled_below(found.proofs, first_claim_));
-  Comparison comparison(context_, *now, pin->log, listed, settled);
+  Comparison comparison(context_, *now, pin, listed, settled);
   NARAD_CO_TRY(RemoteLog remote, co_await comparison.run());
   const RemoteLog& before = now->remote();
   // Below that level, no object is deleted.

@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "internal/core/model/messages/attributes.h"
+#include "internal/storage/tiering/format/remote_segment.h"
 #include "internal/testing/nodetest/tiered_nodes_for_test.h"
 
 namespace narad::node {
@@ -92,6 +93,24 @@ TEST_F(TieredReminder, InTheStore_HoldsNoFinishedJobs) {
   EXPECT_EQ(row().remote.end.value(), sent.size() + 92) << "the copy is uploaded";
   sim.run_for(4min);
   EXPECT_TRUE(consume_all(*this, 1, topic).contains("reminder"));
+}
+
+TEST_F(TieredReminder, UploadOfTheCopyIsNotRecorded_TheNextOwnerSeesNoFork) {
+  ASSERT_NO_FATAL_FAILURE(fill_around_a_reminder());
+  bucket.faults.full = true;
+  ASSERT_NO_FATAL_FAILURE(ack_uploaded_jobs());
+  bucket.faults.full = false;
+  const Offset end(sent.size() + 92);
+  const auto has_the_copy = [&](const auto& object) {
+    const auto segment = tiering::parse_name(object.first.substr(object.first.rfind('/') + 1));
+    return segment && segment->end == end;
+  };
+  ASSERT_TRUE(
+      sim.run_until([&] { return std::ranges::any_of(bucket.objects, has_the_copy); }, 2min));
+  kill(2);
+  sim.run_for(2min);
+  EXPECT_EQ(row().remote.end, end);
+  EXPECT_FALSE(row().remote.keeps_fork());
 }
 
 TEST_F(TieredReminder, CopyThatIsNotUploaded_KeepsTheObjectAfterAFailover) {
