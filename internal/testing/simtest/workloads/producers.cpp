@@ -115,6 +115,7 @@ Request Family::produce_request(const std::vector<Content>& contents, bool throu
 // A node with less than 5 % free may only use up what its WAL has allocated in advance.
 void Family::check_space(const Reply& accepted, std::size_t bytes) {
   Cluster::Member& node = cluster_.member(accepted.via);
+  if (node.short_since != Time::max()) cluster_.observe();  // the request may have freed space
   if (node.short_since >= accepted.span.from - kSpaceCheckTime) return;
   node.accepted_while_short += bytes;
   // A topic with a window has no WAL, and needs room only at its replicas.
