@@ -53,7 +53,8 @@ Task<Result<void>> Owners::repeat(const Topic& topic, PartitionId partition, Ask
     const Result<void> reachable = check_reachable(row.owner_node);
     if (is_skipped(policy.skip, row, reachable.has_value())) co_return ok();
     NARAD_CO_TRY(reachable);
-    if (row.owner_node == node_id_ && row.replicated()) {
+    // Only a partition with records and no other copy is sure to stay on a node that has failed.
+    if (row.owner_node == node_id_ && (row.replicated() || !row.used)) {
       if (const std::string why = why_replaced_(); !why.empty())
         co_return Error(Errc::unavailable, why + ": ask another node");
     }

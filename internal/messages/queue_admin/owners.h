@@ -33,7 +33,7 @@ struct AskPolicy {
 
 class Owners {
  public:
-  // Returns why other nodes may have taken over this one's replicated partitions, or "".
+  // Returns why other nodes may have taken over this one's partitions, or "".
   using WhyReplaced = std::function<std::string()>;
   // `metastore` must outlive this object.
   Owners(Env& env, std::string node_id, metastore::Proposer& metastore, bool has_peers,

@@ -186,6 +186,19 @@ TEST_P(StalledDisk, ReplacedOwner_ShowsNoMessageOfItsFormerPartitions) {
   EXPECT_EQ(std::ssize(page.value().unavailable), owned);
 }
 
+TEST_P(StalledDisk, UnusedPartitionWithOneCopy_IsNotShownAsEmptyByItsFormerOwner) {
+  ASSERT_TRUE(c.on(well, c.broker(well).create_topic(topic_spec("single", kPartitions))));
+  c.sim.run_for(1s);
+  const metastore::TopicRowPtr before = c.broker(sick).view()->topics.get("single");
+  ASSERT_FALSE(before->topic.replicated());
+  stall("/");
+  produce(well, used);
+  c.sim.run_for(12s);
+  const auto page = c.on(sick, c.running(sick).node.queues().peek(before, {}));
+  ASSERT_TRUE(page) << page.error().text();
+  EXPECT_FALSE(page.value().unavailable.empty());
+}
+
 TEST_P(StalledDisk, OwnerResignsBeforeItNoticesTheStall_ShowsNoMessageOfThatPartition) {
   const metastore::TopicRowPtr before = c.broker(sick).view()->topics.get("used");
   PartitionId partition(0);
