@@ -29,6 +29,9 @@ void Queue::changed(Settings settings) {
   changed_at_ = judge_.now();
   for (Job* job : open())
     job->may_vanish |= settings_.fanout_only && child_ != nullptr && job->is_copied;
+  // Any of the strays may vanish too.
+  for (auto& [number, owed] : strays_->owed)
+    owed = owed && !settings_.fanout_only && settings_.retention == kLong;
 }
 
 void Queue::send_dead_letters_to(Queue& other) {
