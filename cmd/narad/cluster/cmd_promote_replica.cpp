@@ -93,11 +93,12 @@ Task<Result<std::vector<TopicPartition>>> not_served(Session& s, Partitions left
 Task<Result<std::set<std::string>>> silent_members(Session& s) {
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, http::Method::get,
                                                    "/v1/cluster/members?detail=1"));
-  NARAD_CO_TRY(const json::Document document,
-               read_object(std::move(answer.body), invalid_response("list of members")));
+  const Error unreadable(Errc::data_loss, "the server's response is not a valid list of members");
+  NARAD_CO_TRY(const json::Document document, read_object(std::move(answer.body), unreadable));
   std::set<std::string> silent;
-  for (const Fields& member :
-       Fields(document.root()).objects("members").value_or(std::vector<Fields>())) {
+  const auto members = Fields(document.root()).objects("members");
+  if (!members) co_return unreadable;
+  for (const Fields& member : *members) {
     if (!member.text("status_error").empty()) silent.insert(member.text("id"));
   }
   co_return silent;

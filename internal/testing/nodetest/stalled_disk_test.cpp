@@ -1,4 +1,6 @@
 // Three nodes with three copies and default settings, of which one has a disk that hangs.
+#include <gmock/gmock.h>
+
 #include "internal/testing/nodetest/traffic_for_test.h"
 
 namespace narad::node {
