@@ -45,7 +45,8 @@ Job* Queue::identify(const Sighting& seen, Span span) {
   Job *job = find(this), *origin = find(source_);
   const bool may_die_again = job != nullptr && origin != nullptr && job->ending == Ending::moved &&
                              job->place != seen.place && origin->ending == Ending::none &&
-                             source_->may_die(*origin);
+                             (source_->may_die(*origin) ||
+                              judge_.is_covered(source_->breach_of(kNoFailureAdded, *origin)));
   if (origin != nullptr && (job == nullptr || may_die_again)) {
     job = take_dead_letter(*origin, span);
     if (job == nullptr) return nullptr;
