@@ -75,9 +75,10 @@ void Queue::compare(Job& job, const std::string& state, Span span,
   if (state.empty() && job.may_vanish) return lose_track(number, false);
   if (state.empty()) {
     // The peek has named no partition as unavailable, so it must show what has been committed.
-    if (job.place && is_steady(job) && !job.may_be_carried &&
-        !judge_.is_covered(breach_of(kPeekIsWhole, job)))
-      return broken(kPeekIsWhole, job, cat("the peek began at ", show(span.from)));
+    Breach breach = breach_of(kPeekIsWhole, job);
+    breach.moments.push_back({Moment::Of::sighting, span});
+    if (job.place && is_steady(job) && !job.may_be_carried && !judge_.is_covered(breach))
+      return broken(breach, job, cat("the peek began at ", show(span.from)));
     if (job.arrives < span.from)
       differences.push_back({this, number, kNotLost, "it is in no topic"});
     return;
