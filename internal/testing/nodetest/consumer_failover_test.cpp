@@ -98,9 +98,10 @@ TEST_F(ConsumerFailover, OwnerCannotStoreItsReplacement_ItLeasesNothing) {
   wait_until([&] { return owner_of(c, parent) != 2; });
   c.machine(2).resume();
   c.sim.run_for(5s);
+  EXPECT_FALSE(c.ready(2));
   EXPECT_FALSE(consume_once(c, 2, parent));
   c.machine(2).disk().clear_failures();
-  c.sim.run_for(10s);
+  wait_until([&] { return c.ready(2); });
   EXPECT_EQ(consume_once(c, 2, parent).value().size(), 1U);
 }
 

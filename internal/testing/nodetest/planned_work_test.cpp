@@ -99,7 +99,7 @@ TEST_F(PlannedWork, NodesStopInTurn_TheOthersWaitForTheLastOwnerAndNameIt) {
 TEST_F(PlannedWork, NodesStopInTurn_TheLastOwnerWaitsForItsFollowerAndNamesIt) {
   stop_in_turn();
   boot({2, 3});
-  (void)consume_once(c, 2, parent);
+  EXPECT_THAT(consume_once(c, 2, parent).value(), IsEmpty());  // this opens the partition
   c.sim.run_for(5s);
   const auto names_the_node =
       Contains(::testing::AllOf(HasSubstr("consumers: "), HasSubstr("on n1 does not answer"),
