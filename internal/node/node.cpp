@@ -428,7 +428,7 @@ void Node::Impl::open_freeing() {
   monitor->tracker().ask_about_freeing([this](const TopicPartition& id, const auto& figures) {
     const freeing::SegmentSizes sizes(figures.divided, freer->measures(id));
     return backlog::BacklogTracker::Freeing{freer->held(id), freer->kept_bytes(id),
-                                            sizes.below(figures.first_unacked)};
+                                            sizes.below(figures.first_place)};
   });
 }
 

@@ -10,7 +10,7 @@
 namespace narad::seglog {
 
 struct ClosedLog {
-  LogView view;         // without markers; `log` is 0 if the `hwm` file cannot be decoded
+  LogView view;  // without markers and positions; `log` is 0 if the `hwm` file cannot be decoded
   Offset committed{0};  // as stored
   bool clean = false;   // if not, the log may end after view.hwm
 };

@@ -10,13 +10,19 @@ constexpr std::size_t kFixedBytes = 8 + 4;
 constexpr std::size_t kEntryBytes = 8 + 8 + 8;
 }  // namespace
 
+void put_position(ByteWriter& out, const Position& position) {
+  out.u64(position.segment.value());
+  out.u64(position.byte);
+  out.u64(position.offset.value());
+}
+
+Position take_position(ByteReader& in) { return {Offset(in.u64()), in.u64(), Offset(in.u64())}; }
+
 void write_markers(ByteWriter& out, const Markers& markers) {
   out.u32(static_cast<std::uint32_t>(markers.size()));
   for (const Marker& marker : markers) {
     out.u64(marker.epoch.value());
-    out.u64(marker.at.segment.value());
-    out.u64(marker.at.byte);
-    out.u64(marker.at.offset.value());
+    put_position(out, marker.at);
   }
 }
 
@@ -25,7 +31,7 @@ Markers read_markers(ByteReader& in) {
   const std::uint32_t count = in.u32();
   if (count > kMarkersMax) in.fail();
   while (in.ok() && markers.size() < count) {
-    const Marker marker{RaftIndex(in.u64()), {Offset(in.u64()), in.u64(), Offset(in.u64())}};
+    const Marker marker{RaftIndex(in.u64()), take_position(in)};
     if (marker.at.byte == 0 || (!markers.empty() && marker.epoch <= markers.back().epoch))
       in.fail();
     markers.push_back(marker);
@@ -49,9 +55,11 @@ void append_control_frame(Bytes& out, const Control& control) {
   }
   FrameHeader header;
   header.flags = static_cast<std::uint16_t>(kFlagControl | (control.sync_head ? kFlagSyncHead : 0));
-  if (!control.markers.empty()) {
-    write_markers(w, control.markers);
-    header.flags |= kFlagMarkers;
+  if (!control.markers.empty()) header.flags |= kFlagMarkers;
+  if (!control.markers.empty() || control.last_stand_ins) write_markers(w, control.markers);
+  if (control.last_stand_ins) {
+    put_position(w, *control.last_stand_ins);
+    header.flags |= kFlagLinked;
   }
   header.base = control.base;
   header.commit_time = control.commit_time;
@@ -73,7 +81,8 @@ ControlCheck decode_control_frame(ByteView bytes) {
   if (!header.header.is_control() || header.header.frame_bytes() > bytes.size()) return check;
   const ByteView payload = bytes.subspan(kHeaderBytes, header.header.stored_bytes);
   if (!payload_verifies(header.header, payload, log)) return check;
-  auto origins = decode_control_payload(payload, log, &check.control.markers);
+  auto origins =
+      decode_control_payload(payload, log, &check.control.markers, &check.control.last_stand_ins);
   if (!origins) return check;
   const ByteView rest = bytes.subspan(static_cast<std::size_t>(header.header.frame_bytes()));
   const HeaderCheck next = rest.size() < kHeaderBytes ? HeaderCheck{} : decode_header(rest, log);
@@ -89,7 +98,8 @@ ControlCheck decode_control_frame(ByteView bytes) {
   return check;
 }
 
-Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log, Markers* markers) {
+Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log, Markers* markers,
+                                                        std::optional<Position>* last_stand_ins) {
   const Error bad(Errc::data_loss, "a verified control frame cannot be read");
   ByteReader in(raw);
   if (LogId(in.u64()) != log) return bad;
@@ -104,7 +114,10 @@ Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log,
   }
   const bool listed = in.remaining() > 0;
   Markers found = listed ? read_markers(in) : Markers();
-  if (!in.ok() || in.remaining() > 0 || (listed && found.empty())) return bad;
+  std::optional<Position> link;
+  if (in.ok() && in.remaining() > 0) link = take_position(in);
+  if (!in.ok() || in.remaining() > 0 || (listed && found.empty() && !link)) return bad;
+  if (last_stand_ins != nullptr) *last_stand_ins = link;
   if (markers != nullptr) *markers = std::move(found);
   return entries;
 }

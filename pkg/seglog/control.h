@@ -9,6 +9,11 @@
 // In a replicated log, a control frame also begins each epoch, as its marker. From the first marker
 // on, control frames have kFlagMarkers, and their payload continues with {u32 n, n x {u64 epoch,
 // u64 segment, u64 byte, u64 offset}}. A marker lists itself last.
+//
+// From the first frame of stand-ins on, control frames have kFlagLinked. Their payload then has the
+// list of markers even if it is empty, and ends with the position of the last such frame: {u64
+// segment, u64 byte, u64 offset}.
+#include <optional>
 #include <vector>
 
 #include "pkg/seglog/frame.h"
@@ -30,12 +35,16 @@ struct Control {
   bool sync_head = false;
   std::vector<OriginEntry> origins;  // by ascending origin, without duplicates
   Markers markers = {};
+  std::optional<Position> last_stand_ins = {};
   friend bool operator==(const Control&, const Control&) = default;
 };
 
 // Appends the whole frame. REQUIRES: origins ascending, at most kOriginsMax.
 void append_control_frame(Bytes& out, const Control& control);
 
+// The encoding of a position, with fixed widths.
+void put_position(ByteWriter& out, const Position& position);
+Position take_position(ByteReader& in);
 // The encoding of a list of markers. read_markers() fails `in` if the list is malformed.
 void write_markers(ByteWriter& out, const Markers& markers);
 Markers read_markers(ByteReader& in);
@@ -49,8 +58,9 @@ struct ControlCheck {
 // Decodes the frame at the start of `bytes`, verifying it with the log id that it carries.
 ControlCheck decode_control_frame(ByteView bytes);
 // Decodes the payload of an already verified frame. Fails with data_loss if it is malformed.
-// `markers` may be null.
-Result<std::vector<OriginEntry>> decode_control_payload(ByteView raw, LogId log,
-                                                        Markers* markers = nullptr);
+// The two pointers may be null.
+Result<std::vector<OriginEntry>> decode_control_payload(
+    ByteView raw, LogId log, Markers* markers = nullptr,
+    std::optional<Position>* last_stand_ins = nullptr);
 
 }  // namespace narad::seglog

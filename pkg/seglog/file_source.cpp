@@ -10,7 +10,7 @@ constexpr std::size_t kHopBytes = 4096;  // read for a header that stands alone
 
 Result<ControlCheck> read_control(FileSystem& fs, const std::string& path) {
   constexpr std::size_t kControlBytesMax =
-      kHeaderBytes + 12 + 24 * kOriginsMax + 4 + 32 * kMarkersMax;
+      kHeaderBytes + 12 + 24 * kOriginsMax + 4 + 32 * kMarkersMax + 24;
   NARAD_TRY(auto file, fs.open(path, OpenMode::read));
   Bytes head(kControlBytesMax);
   NARAD_TRY(std::size_t n, read_up_to(*file, head, 0));

@@ -40,8 +40,12 @@ inline constexpr std::uint16_t kFlagControl = 1u << 1;
 inline constexpr std::uint16_t kFlagSyncHead = 1u << 2;
 // The control frame lists epoch markers, so the log is replicated.
 inline constexpr std::uint16_t kFlagMarkers = 1u << 3;
+// The records are stand-ins for earlier ones. A table (stand_in.h) precedes them in the payload.
+inline constexpr std::uint16_t kFlagStandIns = 1u << 4;
+// The control frame points to the last frame of stand-ins before it.
+inline constexpr std::uint16_t kFlagLinked = 1u << 5;
 inline constexpr std::uint16_t kFlagsKnown =
-    kFlagRerouted | kFlagControl | kFlagSyncHead | kFlagMarkers;
+    kFlagRerouted | kFlagControl | kFlagSyncHead | kFlagMarkers | kFlagStandIns | kFlagLinked;
 
 inline constexpr std::uint32_t kHwmMagic = 0x4844524e;  // "NRDH", file `hwm`
 inline constexpr std::uint32_t kSumMagic = 0x5344524e;  // "NRDS", files `<base>.sum`

@@ -41,7 +41,7 @@ bool is_plausible(const FrameHeader& h) {
   if (h.raw_bytes > kFrameBytesMax - kHeaderBytes) return false;
   if (h.codec == Codec::none && h.stored_bytes != h.raw_bytes) return false;
   if (h.base.value() > ~std::uint64_t{0} - h.records) return false;
-  if (h.is_control()) return h.records == 0 && h.codec == Codec::none;
+  if (h.is_control()) return h.records == 0 && h.codec == Codec::none && !h.has_stand_ins();
   return h.records > 0 && h.records <= h.raw_bytes / kRecordBytesMin && h.stored_bytes > 0;
 }
 
@@ -159,7 +159,7 @@ void FrameWriter::add(const RecordView& record) {
   ++records_;
 }
 
-FrameHeader FrameWriter::end(FrameHeader header) {
+FrameHeader FrameWriter::end(FrameHeader header, ByteView table) {
   const std::size_t payload_at = start_ + kHeaderBytes;
   header.records = records_;
   header.raw_bytes = static_cast<std::uint32_t>(raw_bytes());
@@ -174,6 +174,8 @@ FrameHeader FrameWriter::end(FrameHeader header) {
       header.codec = Codec::zstd;
     }
   }
+  out_.insert(out_.begin() + static_cast<std::ptrdiff_t>(payload_at), table.begin(), table.end());
+  header.raw_bytes += static_cast<std::uint32_t>(table.size());
   header.stored_bytes = static_cast<std::uint32_t>(out_.size() - payload_at);
   header.payload_checksum = xxh3(ByteView(out_).subspan(payload_at), seed_.value());
   encode_header(header, seed_, std::span(out_).subspan(start_, kHeaderBytes));
@@ -183,11 +185,17 @@ FrameHeader FrameWriter::end(FrameHeader header) {
 // ---- reading -------------------------------------------------------------------------------
 
 Result<ByteView> raw_payload(const FrameHeader& header, ByteView stored, Bytes& scratch) {
+  const std::size_t table = header.has_stand_ins() ? ByteReader(stored).u32() : 0;
+  if (table > stored.size() || table > header.raw_bytes) {
+    return Error(Errc::data_loss,
+                 cat("the frame at offset ", header.base, " is shorter than its table"));
+  }
+  stored = stored.subspan(table);
   if (header.codec == Codec::none) return stored;
-  scratch.resize(header.raw_bytes);
+  scratch.resize(header.raw_bytes - table);
   const std::size_t n =
       ZSTD_decompress(scratch.data(), scratch.size(), stored.data(), stored.size());
-  if (ZSTD_isError(n) || n != header.raw_bytes) {
+  if (ZSTD_isError(n) || n != scratch.size()) {
     return Error(Errc::data_loss,
                  cat("the frame at offset ", header.base, " does not decompress to the ",
                      header.raw_bytes, " bytes that its header states"));

@@ -26,6 +26,7 @@ struct FrameHeader {
   bool is_control() const { return (flags & kFlagControl) != 0; }
   bool is_rerouted() const { return (flags & kFlagRerouted) != 0; }
   bool is_sync_head() const { return (flags & kFlagSyncHead) != 0; }
+  bool has_stand_ins() const { return (flags & kFlagStandIns) != 0; }
   Offset end() const { return base.plus(records); }
   std::uint64_t frame_bytes() const { return kHeaderBytes + stored_bytes; }
   friend bool operator==(const FrameHeader&, const FrameHeader&) = default;
@@ -79,8 +80,9 @@ class FrameWriter {
   std::size_t raw_bytes() const { return out_.size() - start_ - kHeaderBytes; }
   std::uint32_t records() const { return records_; }
   // Completes the frame: fills in codec, lengths, record count and checksums of `header`, and
-  // returns it. REQUIRES: raw_bytes() <= kFrameBytesMax - kHeaderBytes.
-  FrameHeader end(FrameHeader header);
+  // returns it. `table` is that of a frame of stand-ins, and is never compressed.
+  // REQUIRES: table.size() + raw_bytes() <= kFrameBytesMax - kHeaderBytes.
+  FrameHeader end(FrameHeader header, ByteView table = {});
 
  private:
   Bytes& out_;
@@ -90,8 +92,8 @@ class FrameWriter {
   std::uint32_t records_ = 0;
 };
 
-// Returns the raw payload of a verified frame: a view of `stored` itself, or of `scratch` after
-// decompression. Fails with data_loss if it does not decompress to exactly raw_bytes.
+// Returns the encoded records of a verified frame: a view of `stored` itself, or of `scratch` after
+// decompression. Fails with data_loss if the payload does not decompress to exactly raw_bytes.
 Result<ByteView> raw_payload(const FrameHeader& header, ByteView stored, Bytes& scratch);
 
 // Walks the records of a raw payload, in order. Views point into `raw`.

@@ -42,7 +42,7 @@ void check_control_payload(ByteView payload) {
   ByteReader in(payload);
   const LogId log(in.u64());
   Control control;
-  auto origins = decode_control_payload(payload, log, &control.markers);
+  auto origins = decode_control_payload(payload, log, &control.markers, &control.last_stand_ins);
   if (!origins) return;
   control.log = log;
   control.origins = std::move(origins).value();

@@ -51,15 +51,18 @@ void shrink(Bytes& buffer) {
 
 Result<void> validate(const AppendBatch& batch) {
   const bool ordered = batch.origin != OriginId(0) && !batch.rerouted;
+  const std::size_t originals = batch.stand_ins.originals.size();
+  NARAD_ASSERT(originals == 0 || (originals == batch.records.size() && !ordered));
+  const std::size_t bytes_max = kRecordBytesMax - (originals > 0 ? kStandInTableBytesMax : 0);
   for (std::size_t i = 0; i < batch.records.size(); ++i) {
     const AppendRecord& r = batch.records[i];
     if (ordered && i > 0 && r.sequence <= batch.records[i - 1].sequence) {
       return Error(Errc::invalid_argument, cat("sequences must ascend within a batch: ", r.sequence,
                                                " comes after ", batch.records[i - 1].sequence));
     }
-    if (record_bytes(r.record) > kRecordBytesMax) {
+    if (record_bytes(r.record) > bytes_max) {
       return Error(Errc::too_large, cat("a record takes ", record_bytes(r.record),
-                                        " bytes; the log accepts at most ", kRecordBytesMax));
+                                        " bytes; the log accepts at most ", bytes_max));
     }
   }
   return ok();
@@ -101,8 +104,15 @@ Result<std::vector<AppendOutcome>> SegmentedLog::write_stage(
   }
   staged_.emplace();
   staged_->commit_time = time_falls ? now : std::max(now, last_commit_);
+  // A frame of stand-ins holds the position of the one before, so the segment is chosen first.
+  const bool has_positions = std::ranges::any_of(
+      batches, [](const AppendBatch& batch) { return !batch.stand_ins.originals.empty(); });
+  const bool rolls = new_segment || time_falls;
+  Result<void> written = has_positions ? make_way(usual_bytes(batches), rolls) : ok();
   std::vector<AppendOutcome> outcomes = encode(batches);
-  auto written = buffer_.empty() ? Result<void>(ok()) : write_staged(new_segment || time_falls);
+  if (buffer_.empty()) return outcomes;
+  if (!has_positions) written = make_way(buffer_.size(), rolls);
+  if (written) written = write_frames(buffer_);
   if (!written) return fail_stage(written.error());
   return outcomes;
 }
@@ -155,12 +165,11 @@ std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& 
     header.commit_time = staged_->commit_time;
     if (batch.rerouted || batch.keeps_mark) header.flags |= kFlagRerouted;
     bool open = false;
-    const auto end_frame = [&] {
+    const std::vector<Original>& originals = batch.stand_ins.originals;
+    StandInTable stand_ins{batch.stand_ins.link};
+    const auto close_frame = [&] {
       header.base = next;
-      const std::uint16_t head = staged_->frames.empty() ? kFlagSyncHead : 0;
-      FrameHeader framed = header;
-      framed.flags = static_cast<std::uint16_t>(framed.flags | head);
-      staged_->frames.push_back(writer.end(framed));
+      end_frame(writer, header, std::exchange(stand_ins, {}));
       next = next.plus(staged_->frames.back().records);
       open = false;
     };
@@ -172,17 +181,18 @@ std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& 
         continue;
       }
       const std::size_t bytes = record_bytes(r.record);
-      if (open && writer.raw_bytes() + bytes > knobs_.frame_raw_bytes) end_frame();
+      if (open && writer.raw_bytes() + bytes > knobs_.frame_raw_bytes) close_frame();
       if (!open) {
         writer.begin();
         open = true;
       }
       writer.add(r.record);
       header.last_sequence = std::max(header.last_sequence, r.sequence);
+      if (!originals.empty()) stand_ins.originals.push_back(originals[outcome.appended]);
       ++outcome.appended;
-      staged_->record_bytes += r.record.bytes();
+      (originals.empty() ? staged_->record_bytes : staged_->stand_in_bytes) += r.record.bytes();
     }
-    if (open) end_frame();
+    if (open) close_frame();
     staged_->records += outcome.appended;
     if (outcome.known > 0) table_.touch(batch.origin);
     if (checked && !batch.keeps_mark && outcome.appended > 0) {
@@ -193,16 +203,32 @@ std::vector<AppendOutcome> SegmentedLog::encode(const std::vector<AppendBatch>& 
   return outcomes;
 }
 
-Result<void> SegmentedLog::write_staged(bool new_segment) {
+void SegmentedLog::end_frame(FrameWriter& writer, FrameHeader header, StandInTable stand_ins) {
+  if (staged_->frames.empty()) header.flags |= kFlagSyncHead;
+  Bytes table;
+  if (!stand_ins.originals.empty()) {
+    header.flags |= kFlagStandIns;
+    const std::optional<Position> previous =
+        staged_->stand_ins.empty() ? last_stand_ins_ : staged_->stand_ins.back().at;
+    if (previous && stand_ins.link != StandInTable::Link::search) {
+      stand_ins.link = StandInTable::Link::frame;
+      stand_ins.previous = *previous;
+    }
+    table = encode_stand_in_table(stand_ins, id_);
+    const std::uint64_t at = active_.bytes + buffer_.size() - writer.raw_bytes() - kHeaderBytes;
+    staged_->stand_ins.push_back({{active_.base, at, header.base}, std::move(stand_ins)});
+  }
+  staged_->frames.push_back(writer.end(header, table));
+}
+
+// Prepares the active segment for a write of that size.
+Result<void> SegmentedLog::make_way(std::size_t bytes, bool new_segment) {
   if (clean_on_disk_) {
     // Clear the clean mark before the first write, or after a crash it would cover unsynced bytes.
     NARAD_TRY(write_hwm(false));
   }
-  const bool full = new_segment || active_.bytes + buffer_.size() > knobs_.segment_bytes;
-  if (rolling_ || (full && hwm_ > active_.base)) {
-    NARAD_TRY(roll(hwm_));
-  }
-  return write_frames(buffer_);
+  const bool full = new_segment || active_.bytes + bytes > knobs_.segment_bytes;
+  return rolling_ || (full && hwm_ > active_.base) ? roll(hwm_) : ok();
 }
 
 // Appends to the active segment's file with one write. sync_frames() must follow.
@@ -265,14 +291,16 @@ void SegmentedLog::publish() {
       NARAD_ASSERT(frame.base == hwm_);
       table_.advance(frame);
       hwm_ = frame.end();
+      (frame.has_stand_ins() ? stats_.stand_ins : stats_.records) += frame.records;
     }
+    if (!staged_->stand_ins.empty()) last_stand_ins_ = staged_->stand_ins.back().at;
+    stats_.stand_in_bytes += staged_->stand_in_bytes;
     last_commit_ = staged_->commit_time;
     if (!active_since_) active_since_ = last_commit_;
     active_.bytes += staged_->bytes;
     active_.end = hwm_;
     ++stats_.commits;
     stats_.frames += staged_->frames.size();
-    stats_.records += staged_->records;
     stats_.record_bytes += staged_->record_bytes;
     stats_.frame_bytes += staged_->bytes;
     if (replicated_) published_ = {from, hwm_, false, std::exchange(buffer_, {})};
@@ -378,9 +406,15 @@ Result<void> SegmentedLog::roll_now(Offset base) {
 
 Result<void> SegmentedLog::seal() { return hwm_ == active_.base ? ok() : roll_now(hwm_); }
 
-Result<void> SegmentedLog::skip_to(Offset offset, Offset keep_cuts_from) {
+Result<void> SegmentedLog::skip_to(Offset offset, Offset keep_cuts_from,
+                                   const std::optional<Position>& last_stand_ins) {
   if (offset <= hwm_) return ok();
-  NARAD_TRY(roll_now(offset));
+  const std::optional<Position> own = last_stand_ins_;
+  if (last_stand_ins) last_stand_ins_ = last_stand_ins;
+  if (auto rolled = roll_now(offset); !rolled) {
+    last_stand_ins_ = own;
+    return rolled;
+  }
   committed_ = std::max(committed_, offset);
   NARAD_TRY(
       retain({.records_start = true, .obsolete_below = offset, .keep_cuts_from = keep_cuts_from}));
@@ -388,7 +422,7 @@ Result<void> SegmentedLog::skip_to(Offset offset, Offset keep_cuts_from) {
 }
 
 Control SegmentedLog::control_at(Offset base) const {
-  return {id_, base, last_commit_, true, table_.entries(), *markers_};
+  return {id_, base, last_commit_, true, table_.entries(), *markers_, last_stand_ins_};
 }
 
 // Creates an active segment that holds `content`, or else only its control frame. It always uses a
@@ -492,8 +526,21 @@ Result<void> raise_mark(FileSystem& fs, const std::string& directory,
 
 }  // namespace
 
+// Freeing must work on a full disk, so it goes on without the mark if the log has the stand-ins.
+Result<void> SegmentedLog::note_stand_ins_end(Offset end) {
+  if (end == stand_ins_end_) return ok();
+  if (auto marked = mark_stand_ins(fs_, directory_, end); !marked)
+    return end <= hwm_ ? ok() : marked;
+  stand_ins_end_ = end;
+  remake_view();
+  return ok();
+}
+
 Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   NARAD_ASSERT(!staged_);
+  if (rule.stand_ins_end && rule.settled_below >= settled_below_) {
+    NARAD_TRY(note_stand_ins_end(*rule.stand_ins_end));
+  }
   RetentionOutcome outcome;
   outcome.oldest = view_->oldest();
   RetentionRule own = rule;
@@ -612,6 +659,8 @@ void SegmentedLog::remake_view() {
   view->markers = markers_;
   view->may_lack_markers = may_lack_markers_;
   view->settled_below = settled_below_;
+  view->last_stand_ins = last_stand_ins_;
+  view->stand_ins_end = stand_ins_end_;
   view_ = std::move(view);
 }
 

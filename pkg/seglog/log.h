@@ -39,6 +39,7 @@
 #include "pkg/seglog/recovery.h"
 #include "pkg/seglog/replica.h"
 #include "pkg/seglog/retention.h"
+#include "pkg/seglog/stand_in.h"
 #include "pkg/seglog/view.h"
 
 namespace narad::seglog {
@@ -66,6 +67,9 @@ struct AppendBatch {
   bool rerouted = false;
   std::vector<AppendRecord> records;
   bool keeps_mark = false;  // duplicates are skipped, but the origin table does not advance
+  // If this has originals, one for each record, the records are their stand-ins. The batch then has
+  // no origin. The log links its frames to the last one, unless the link is Link::search.
+  StandInTable stand_ins = {};
 };
 // Returns the error that stage() would return for an invalid batch. Call it first, so that one bad
 // batch cannot fail the others in its commit.
@@ -113,6 +117,7 @@ struct LogStats {
   std::uint64_t origins_dropped = 0;
   std::uint64_t commits = 0, failed_commits = 0;
   std::uint64_t frames = 0, records = 0, record_bytes = 0;
+  std::uint64_t stand_ins = 0, stand_in_bytes = 0;  // not among those records
   std::uint64_t rolls = 0, latches = 0, fresh_copies = 0, truncations = 0;
   std::uint64_t hwm_writes = 0, hwm_write_failures = 0;
   std::uint64_t read_back_mismatches = 0;
@@ -123,6 +128,8 @@ struct LogStats {
 struct StagedFrames {
   std::uint64_t bytes = 0;
   std::uint64_t records = 0, record_bytes = 0;
+  std::uint64_t stand_in_bytes = 0;  // not among `record_bytes`
+  std::vector<StandInFrame> stand_ins;
   UnixMillis commit_time{0};
   std::vector<FrameHeader> frames;
   BlockDigester::Mark digest_mark;
@@ -229,8 +236,9 @@ class SegmentedLog {
   // Continues the log at `offset`, and removes all earlier segments. Does nothing if the log
   // reaches that far. After a crash, the skipped offsets may instead be lost records of a sealed
   // segment. REQUIRES: nothing staged; the object store has every record below `offset` that has
-  // not expired.
-  Result<void> skip_to(Offset offset, Offset keep_cuts_from);
+  // not expired. `last_stand_ins` is the last such frame there.
+  Result<void> skip_to(Offset offset, Offset keep_cuts_from,
+                       const std::optional<Position>& last_stand_ins = {});
 
   // Syncs, and writes the high watermark with the clean mark unless the log is latched. Only the
   // destructor may be called afterwards. On an error the next open recovers as after a crash.
@@ -259,7 +267,9 @@ class SegmentedLog {
 
   SegmentedLog(FileSystem& fs, OpenOptions options);
   std::vector<AppendOutcome> encode(const std::vector<AppendBatch>& batches);
-  Result<void> write_staged(bool new_segment);
+  Result<void> make_way(std::size_t bytes, bool new_segment);
+  void end_frame(FrameWriter& writer, FrameHeader header, StandInTable stand_ins);
+  Result<void> note_stand_ins_end(Offset end);
   Error fail_stage(Error why);
   Result<void> write_frames(ByteView frames);
   Result<void> sync_frames(ByteView frames);
@@ -316,6 +326,8 @@ class SegmentedLog {
   std::shared_ptr<const Markers> markers_ = std::make_shared<const Markers>();
   bool may_lack_markers_ = false;
   Offset settled_below_{0};
+  std::optional<Position> last_stand_ins_;
+  Offset stand_ins_end_{0};
   Chunk published_;
   std::uint64_t dropped_at_open_ = 0;  // origins evicted during recovery; not counted in stats()
   std::optional<BlockDigester> digester_;

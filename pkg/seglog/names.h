@@ -19,8 +19,11 @@ inline constexpr std::string_view kFreshSuffix = ".fresh";  // a copy or new seg
 // An empty file that says that retention has removed every offset below the one in its name.
 inline constexpr std::string_view kStartSuffix = ".start";
 // An empty file that says that the owner has freed every offset below the one in its name: all of
-// them were settled, and copied to the topic's children.
+// them were copied to the topic's children, and are settled or have a stand-in.
 inline constexpr std::string_view kSettledSuffix = ".settled";
+// An empty file that says that unsettled records were freed, so that the log needs its stand-ins
+// up to the offset in the name. A frame of stand-ins ends there.
+inline constexpr std::string_view kStandInsSuffix = ".stand-ins";
 // An empty file that says that the record with this offset could not be read. It stops freeing.
 inline constexpr std::string_view kUnreadableSuffix = ".unreadable";
 

@@ -92,6 +92,8 @@ class SegmentedLog::Opener {
         start_ = *start;
       } else if (const auto settled = parse_log_file_name(name, kSettledSuffix)) {
         log_->settled_below_ = *settled;
+      } else if (const auto needed = parse_log_file_name(name, kStandInsSuffix)) {
+        log_->stand_ins_end_ = *needed;
       }
     }
     return ok();
@@ -256,9 +258,9 @@ class SegmentedLog::Opener {
     return ok();
   }
 
-  // The origin table, newest commit time and markers as of the end of the sealed segments: only
-  // needed if the active segment's control frame cannot be read.
-  Result<void> table_before(OriginTable& table, UnixMillis& last_commit, Markers& markers) {
+  // Finds what the active segment's control frame says, if that cannot be read.
+  Result<void> table_before(OriginTable& table, UnixMillis& last_commit, Markers& markers,
+                            std::optional<Position>& last_stand_ins) {
     std::size_t first = segments_.size() - 1;
     while (first > 0) {
       --first;
@@ -280,6 +282,7 @@ class SegmentedLog::Opener {
       table = std::move(plan.table);
       last_commit = plan.last_commit;
       if (!plan.markers.empty()) markers = std::move(plan.markers);
+      if (plan.last_stand_ins) last_stand_ins = plan.last_stand_ins;
     }
     return ok();
   }
@@ -309,9 +312,10 @@ class SegmentedLog::Opener {
     OriginTable table;
     UnixMillis last_commit{0};
     Markers markers;
+    std::optional<Position> last_stand_ins;
     NARAD_TRY(ControlCheck control, read_control(fs_, path_of(active.base)));
     if (control.status != HeaderStatus::good) {
-      NARAD_TRY(table_before(table, last_commit, markers));
+      NARAD_TRY(table_before(table, last_commit, markers, last_stand_ins));
     }
     FileSource source(file, kScanWindow, active.bytes);
     SegmentScanner scanner(source, scan_options(active, verify_from));
@@ -331,6 +335,7 @@ class SegmentedLog::Opener {
     log_->active_since_.reset();
     if (plan.hwm > active.base) log_->active_since_ = first_commit.value_or(plan.last_commit);
     if (plan.markers.empty()) plan.markers = std::move(markers);
+    if (!plan.last_stand_ins) plan.last_stand_ins = last_stand_ins;
     return plan;
   }
 
@@ -496,6 +501,7 @@ class SegmentedLog::Opener {
     log_->hwm_ = plan.hwm;
     log_->markers_ = std::make_shared<const Markers>(std::move(plan.markers));
     log_->may_lack_markers_ = plan.may_lack_markers;
+    log_->last_stand_ins_ = plan.last_stand_ins;
     for (std::size_t i = 0; i + 1 < segments_.size(); ++i)
       log_->sealed_bytes_ += segments_[i].bytes;
     log_->sealed_ =

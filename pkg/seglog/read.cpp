@@ -6,6 +6,7 @@
 #include "pkg/base/text.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/stand_in.h"
 
 namespace narad::seglog {
 namespace {
@@ -25,8 +26,8 @@ const SegmentIndex::Anchor& anchor_for(const SegmentIndex& index, Offset offset)
 // Passes the records that a scan finds to the sink, within the limits of the request.
 class Collector {
  public:
-  Collector(const ReadRequest& request, const RecordSink& sink, ReadOutcome& outcome)
-      : request_(request), sink_(sink), outcome_(outcome) {
+  Collector(LogId log, const ReadRequest& request, const RecordSink& sink, ReadOutcome& outcome)
+      : log_(log), request_(request), sink_(sink), outcome_(outcome) {
     outcome_.next = request.from;
   }
 
@@ -68,6 +69,11 @@ class Collector {
   Result<void> decode(const ScanItem& item) {
     NARAD_TRY(ByteView raw, raw_payload(item.header, item.stored, scratch_));
     RecordReader reader(raw);
+    std::optional<StandInTable> table;
+    if (item.header.has_stand_ins()) {
+      table = decode_stand_in_table(item.header, item.stored, log_);
+      if (!table) return Error(Errc::data_loss, "a verified frame has a malformed table");
+    }
     for (Offset offset = item.from; offset < item.to; offset = offset.next()) {
       NARAD_TRY(std::optional<RecordView> record, reader.next());
       if (!record) {
@@ -75,7 +81,13 @@ class Collector {
                      "a verified frame holds fewer records than its header states");
       }
       if (offset < outcome_.next) continue;
-      sink_(offset, item.header.commit_time, *record);
+      if (!table) {
+        sink_(offset, item.header.commit_time, *record);
+      } else {
+        extend(outcome_.stand_ins, offset, offset.next());
+        if (request_.with_stand_ins)
+          sink_(offset, table->originals[offset.minus(item.from)].commit_time, *record);
+      }
       outcome_.next = offset.next();
       ++records_;
       bytes_ += record->bytes();
@@ -83,14 +95,17 @@ class Collector {
     return ok();
   }
 
-  void lose(Offset from, Offset to) {
-    if (!outcome_.lost.empty() && outcome_.lost.back().to == from) {
-      outcome_.lost.back().to = to;
+  void lose(Offset from, Offset to) { extend(outcome_.lost, from, to); }
+
+  static void extend(std::vector<LostRange>& ranges, Offset from, Offset to) {
+    if (!ranges.empty() && ranges.back().to == from) {
+      ranges.back().to = to;
     } else {
-      outcome_.lost.push_back({from, to});
+      ranges.push_back({from, to});
     }
   }
 
+  const LogId log_;
   const ReadRequest& request_;
   const RecordSink& sink_;
   ReadOutcome& outcome_;
@@ -107,7 +122,7 @@ class Reader {
         directory_(directory),
         view_(view),
         request_(request),
-        collector_(request, sink, outcome_) {}
+        collector_(view.log, request, sink, outcome_) {}
 
   Result<ReadOutcome> run() {
     while (outcome_.next < view_.hwm && !collector_.full()) {
@@ -230,7 +245,7 @@ Result<ReadOutcome> read_frames(ByteView frames, LogId log, const SegmentInfo& r
   SegmentScanner scanner(source,
                          {log, 0, range.base, frames.size(), range.end, request.from, name});
   ReadOutcome outcome;
-  NARAD_TRY(Collector(request, sink, outcome).collect(scanner, name));
+  NARAD_TRY(Collector(log, request, sink, outcome).collect(scanner, name));
   return outcome;
 }
 

@@ -51,14 +51,17 @@ struct ReadRequest {
   std::size_t bytes_soft_max = 256u << 10;
   std::optional<ReadPosition> position;  // used if its offset is `from` and it is still valid
   SegmentIndexPtr index;                 // used if it indexes the segment that holds `from`
+  // Whether the sink also gets stand-ins, at their own offsets and with their originals' times.
+  bool with_stand_ins = false;
 };
 
 // Receives (offset, commit time, record). The record's views are valid only during the call.
 using RecordSink = std::function<void(Offset, UnixMillis, const RecordView&)>;
 
 struct ReadOutcome {
-  Offset next{0};  // everything in [from, next) was delivered to the sink or is lost
+  Offset next{0};  // each offset in [from, next) went to the sink, is lost, or has a stand-in
   std::vector<LostRange> lost;
+  std::vector<LostRange> stand_ins;      // their own offsets
   std::optional<ReadPosition> position;  // for the next read, from `next`
   SegmentIndexPtr index;                 // built or extended by this read, or null
 };

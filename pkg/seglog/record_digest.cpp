@@ -12,6 +12,7 @@ Result<std::optional<std::uint64_t>> digest_of(Offset offset, const Read& read) 
   ReadRequest request;
   request.from = offset;
   request.records_soft_max = 1;
+  request.with_stand_ins = true;
   NARAD_TRY(read(request, [&](Offset at, UnixMillis committed, const RecordView& record) {
     if (at != offset) return;
     digest = xxh3(as_bytes(record.payload),

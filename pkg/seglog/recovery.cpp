@@ -8,7 +8,7 @@ namespace narad::seglog {
 
 Recovery::Recovery(Offset base, Offset persisted, OriginTable table, UnixMillis last_commit,
                    bool replicated)
-    : persisted_(persisted), replicated_(replicated) {
+    : base_(base), persisted_(persisted), replicated_(replicated) {
   NARAD_ASSERT(base <= persisted);
   now_.end = base;
   now_.table = std::move(table);
@@ -37,12 +37,13 @@ Result<void> Recovery::feed(const ScanItem& item, LogId log) {
   if (item.header.is_control()) {
     NARAD_ASSERT(item.verified);
     NARAD_TRY(std::vector<OriginEntry> origins,
-              decode_control_payload(item.stored, log, &now_.markers));
+              decode_control_payload(item.stored, log, &now_.markers, &now_.last_stand_ins));
     now_.may_lack_markers = false;
     now_.table.reset(origins);
   } else {
     now_.table.advance(item.header);
     now_.saw_records = true;
+    if (item.header.has_stand_ins()) now_.last_stand_ins = {base_, item.at, item.from};
   }
   now_.last_commit = item.header.commit_time;
   now_.frames_end = item.at + item.bytes;
@@ -112,6 +113,7 @@ RecoveryPlan Recovery::finish(std::uint64_t file_bytes) {
   plan.seal = plan.damaged && !replicated_;
   plan.markers = std::move(now_.markers);
   plan.may_lack_markers = now_.may_lack_markers;
+  plan.last_stand_ins = now_.last_stand_ins;
   plan.table = std::move(now_.table);
   plan.last_commit = now_.last_commit;
   plan.saw_records = now_.saw_records;

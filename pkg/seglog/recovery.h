@@ -47,11 +47,12 @@ struct RecoveryPlan {
   std::uint64_t cut_end = 0;            // of those bytes; only zeros follow
   Offset end{0};                        // of the last intact frame kept
   Offset hwm{0};
-  std::vector<LostRange> holes;   // ascending; may be empty although damage was kept
-  bool damaged = false;           // some damage is kept
-  bool seal = false;              // begin a new segment at `hwm`
-  Markers markers;                // of the last intact control frame that is kept
-  bool may_lack_markers = false;  // damage after that frame may hide a marker
+  std::vector<LostRange> holes;            // ascending; may be empty although damage was kept
+  bool damaged = false;                    // some damage is kept
+  bool seal = false;                       // begin a new segment at `hwm`
+  Markers markers;                         // of the last intact control frame that is kept
+  bool may_lack_markers = false;           // damage after that frame may hide a marker
+  std::optional<Position> last_stand_ins;  // by that frame and those after it
   OriginTable table;
   UnixMillis last_commit{0};
   bool saw_records = false;  // an intact frame with records was kept
@@ -86,10 +87,12 @@ class Recovery {
     bool saw_records = false;
     Markers markers;
     bool may_lack_markers = false;
+    std::optional<Position> last_stand_ins;
   };
   void keep_damage(const ScanItem& item);
   void mark_doubtful(const ScanItem& item);
 
+  Offset base_;
   Offset persisted_;
   bool replicated_;
   State now_;

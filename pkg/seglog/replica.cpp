@@ -123,7 +123,8 @@ Result<void> create_replica(FileSystem& fs, const std::string& directory, LogId 
 bool is_unfinished_replica(const std::vector<std::string>& names) {
   return std::ranges::all_of(names, [](const std::string& name) {
     return name == kCopiedName || parse_log_file_name(name, kStartSuffix) ||
-           parse_log_file_name(name, kSettledSuffix) || parse_log_file_name(name, kFreshSuffix);
+           parse_log_file_name(name, kSettledSuffix) ||
+           parse_log_file_name(name, kStandInsSuffix) || parse_log_file_name(name, kFreshSuffix);
   });
 }
 
@@ -305,9 +306,11 @@ Result<void> SegmentedLog::append_chunk(const Chunk& chunk) {
     if (!active_since_ && !frame.header.is_control()) active_since_ = frame.header.commit_time;
     last_commit_ = frame.header.commit_time;
     table_.advance(frame.header);
+    if (frame.header.has_stand_ins())
+      last_stand_ins_ = {from.segment, from.byte + frame.at, frame.from};
     if (!frame.header.is_control()) continue;
     Markers markers;
-    table_.reset(decode_control_payload(frame.stored, id_, &markers).value());
+    table_.reset(decode_control_payload(frame.stored, id_, &markers, &last_stand_ins_).value());
     markers_ = std::make_shared<const Markers>(std::move(markers));
     may_lack_markers_ = false;
   }

@@ -134,6 +134,7 @@ Result<void> SegmentedLog::reread_active() {
   table_ = std::move(plan.table);
   markers_ = std::make_shared<const Markers>(std::move(plan.markers));
   may_lack_markers_ = false;
+  last_stand_ins_ = plan.last_stand_ins;
   return ok();
 }
 

@@ -123,6 +123,26 @@ Result<void> mark_settled(FileSystem& fs, const std::string& directory, Offset o
   return fs.sync_dir(directory);
 }
 
+Result<void> mark_stand_ins(FileSystem& fs, const std::string& directory, Offset end) {
+  NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+  const std::string path = join_path(directory, log_file_name(end, kStandInsSuffix));
+  bool is_missing = end != Offset(0);
+  for (const std::string& name : names) {
+    const std::optional<Offset> old = parse_log_file_name(name, kStandInsSuffix);
+    if (!old) continue;
+    // Proof: this is only a mark, and the caller has the one that replaces it.
+    if (old != end) {
+      NARAD_TRY(is_missing ? fs.rename(join_path(directory, name), path)
+                           : remove_if_there(fs, join_path(directory, name)));
+    }
+    is_missing = false;
+  }
+  if (is_missing) {
+    NARAD_TRY(fs.open(path, OpenMode::create));
+  }
+  return fs.sync_dir(directory);
+}
+
 Result<void> mark_unreadable(FileSystem& fs, const std::string& directory, Offset offset) {
   // A follower may be told again of a record that has been freed. Nothing would remove that mark.
   NARAD_TRY(const std::vector<std::string> names, fs.list(directory));

@@ -27,10 +27,13 @@ struct RetentionRule {
   // because it removes segments before their records expire.
   std::optional<Offset> keep_cuts_from = {};
   std::optional<Offset> keep_from = {};  // no segment that reaches beyond it is removed
-  // Like `obsolete_below`, for records that are settled. It becomes LogView::settled_below.
+  // Like `obsolete_below`, for records that are freed. It becomes LogView::settled_below.
   // REQUIRES: it is not above the log's end.
   Offset settled_below{0};
   std::optional<Offset> given_up = {};  // the last record below that which consumers have skipped
+  // The end of the stand-ins for the unsettled records below that, or 0 if there are none. It
+  // becomes LogView::stand_ins_end, unless the log has a higher mark already.
+  std::optional<Offset> stand_ins_end = {};
 };
 
 struct RetentionOutcome {
@@ -53,6 +56,10 @@ Result<void> remove_expired(FileSystem& fs, const std::string& directory,
 // Replaces the file with kSettledSuffix (names.h) for the offset `old` by one for `end`, or creates
 // it. The result is durable.
 Result<void> mark_settled(FileSystem& fs, const std::string& directory, Offset old, Offset end);
+
+// Makes the file with kStandInsSuffix (names.h) say `end`, or removes it if that is 0. The result
+// is durable.
+Result<void> mark_stand_ins(FileSystem& fs, const std::string& directory, Offset end);
 
 // Durably creates the file with kUnreadableSuffix (names.h) for the offset, unless it exists.
 Result<void> mark_unreadable(FileSystem& fs, const std::string& directory, Offset offset);

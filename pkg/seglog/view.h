@@ -3,6 +3,7 @@
 // freely. Every commit creates a new view. An old view stays correct, except that retention may
 // have removed some of its files.
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "pkg/base/ids.h"
@@ -28,11 +29,16 @@ struct LogView {
   Offset hwm{0};
   std::shared_ptr<const Markers> markers = nullptr;  // null only in a view that no log made
   bool may_lack_markers = false;                     // damage may hide the last ones
-  // The records below it are gone because they were settled, and not because they expired. A crash
+  // The records below it are gone because they were freed, and not because they expired. A crash
   // may leave some of them in the log, and those count as any other.
   Offset settled_below{0};
+  // The last frame of stand-ins, unless damage hides it. Its segment may have been removed.
+  std::optional<Position> last_stand_ins = {};
+  Offset stand_ins_end{0};  // by the file with kStandInsSuffix (names.h), or 0
 
-  // The first offset that still exists (== hwm if none does).
+  // Whether unsettled records were freed whose stand-ins have not arrived, or were cut off.
+  bool lacks_stand_ins() const { return stand_ins_end > hwm; }
+  // The base of the first segment. Stand-ins may keep earlier records readable.
   Offset oldest() const { return sealed->empty() ? active.base : sealed->front().base; }
   Position start() const { return {oldest(), 0, oldest()}; }
   Position end() const { return {active.base, active.bytes, hwm}; }

@@ -87,6 +87,10 @@ std::string plan_lines(const std::string& name, const Fields& r) {
       cat(name, "\n  owner:     ", r.text("owner"), ", disk ", r.text("owner_disk"), "\n");
   if (r.text("cause").empty()) return out;
   out += cat("  lost:      ", r.text("cause_detail"), "\n");
+  if (const std::uint64_t older = r.count("older_lost_below"); older > 0) {
+    out += cat("  also lost: any unsettled message below offset ", older,
+               " whose copy was not uploaded\n");
+  }
   if (const auto remote = r.object("remote")) {
     out +=
         cat("  in store:  ", remote_offsets(*remote),

@@ -44,6 +44,10 @@ std::string promotion_consequences(const Fields& f) {
   } else if (lost == 0) {
     out += "No committed message is given up.\n";
   }
+  if (const std::uint64_t older = f.count("older_lost_below"); older > 0) {
+    out += cat("Unsettled messages below offset ", older, " may be given up too. Their segments ",
+               "were freed, and ", f.text("to"), " lacks their copies.\n");
+  }
   return out +
          "Acked messages may be delivered again. Commits need min_in_sync replicas in sync.\n";
 }

@@ -40,6 +40,10 @@ std::string promotion_page(const Fields& plan) {
   out += cat("  records kept:     ", plan.count("records"));
   if (plan.count("records") > 0) out += cat(", in ", offsets(plan));
   out += '\n' + missing_lines(plan);
+  if (const std::uint64_t older = plan.count("older_lost_below"); older > 0) {
+    out += cat("  also missing:     unsettled records below offset ", older,
+               " whose copies are among those\n");
+  }
   out += cat("  unknown:          any records that ", source, " committed from offset ",
              plan.count("source_high_watermark"), " on\n");
   if (const std::uint64_t acked = plan.count("acked_below"); acked > 0) {

@@ -48,11 +48,12 @@ void describe(PartitionBacklog& m, json::Table& t) {
   auto by = static_cast<std::uint64_t>(m.held.by);
   t("held_by", by);
   // A later release may know more obstacles.
-  if (by > static_cast<std::uint64_t>(HeldSpace::By::delayed) || by == 0) return;
+  if (by > static_cast<std::uint64_t>(HeldSpace::By::failure) || by == 0) return;
   m.held.by = static_cast<HeldSpace::By>(by);
   t("held_offset", m.held.offset);
   t.optional("held_child", m.held.child);
   t("held_bytes", m.held.bytes);
+  t.optional("held_detail", m.held.detail);
 }
 
 void describe(Uncopied& m, json::Table& t) {

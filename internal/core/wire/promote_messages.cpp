@@ -44,6 +44,8 @@ void describe(Promotion& m, json::Table& t) {
   t("acked_below", m.copy.acked_below);
   t("missing_records", m.copy.missing_records);
   t.objects("missing", m.copy.missing, describe, kMissingRangesMax);
+  if (t.has("older_lost_below", m.copy.older_lost_below != Offset(0)))
+    t("older_lost_below", m.copy.older_lost_below);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 
 #include "internal/core/model/messages/attributes.h"
 #include "internal/messages/backlog/backlog_tracker.h"
+#include "internal/storage/partition_log/stand_in_index.h"
 
 namespace narad::backlog {
 namespace {
@@ -31,6 +32,7 @@ std::optional<UnixMillis> uploaded_commit_time(Partition& log, RemoteRecords& re
                                                Offset offset) {
   const auto cached = log.read_cached(offset, 1, 1);
   if (cached && !cached->records.empty()) return log.committed_at(cached->records.front());
+  if (const auto* straggler = log.stand_ins().find(offset)) return straggler->committed();
   return remote.committed_at(offset);
 }
 

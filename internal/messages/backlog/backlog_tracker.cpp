@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/storage/partition_log/stand_in_index.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 
@@ -21,6 +22,16 @@ bool same_ownership(const Assignment& a, const Assignment& b) {
          a.owner_disk == b.owner_disk && a.log == b.log;
 }
 
+// Returns the lowest offset that holds an unsettled message or its stand-in.
+Offset first_place_in(const storage::OpenPartition& partition) {
+  const delivery::Delivery& consumers = *partition.delivery;
+  const Offset first_segment = partition.log->first_segment().base;
+  if (!partition.log->knows_stragglers()) return first_segment;
+  const Offset original = consumers.next_unsettled(first_segment);
+  const auto is_settled = [&](Offset offset) { return consumers.next_unsettled(offset) != offset; };
+  return std::min(original, partition.log->stand_ins().first_needed(is_settled).value_or(original));
+}
+
 }  // namespace
 
 BacklogFigures BacklogTracker::figures_of(const storage::OpenPartition& partition) {
@@ -37,7 +48,7 @@ BacklogFigures BacklogTracker::figures_of(const storage::OpenPartition& partitio
   figures.delayed = consumers.delayed;
   figures.exhausted = consumers.exhausted;
   figures.first_unacked = std::max(consumers.frontier, partition.log->oldest());
-  divide_size(figures, *partition.log->view(), partition.log->hwm());
+  divide_size(figures, *partition.log->view(), first_place_in(partition), partition.log->hwm());
   return figures;
 }
 
@@ -332,11 +343,25 @@ void BacklogTracker::store(const Read& read) {
     entry.retry_at = env_.clock.mono() + kRetryDelay;
     return;
   }
-  const BacklogFigures& figures = read.stored->figures;
+  BacklogFigures figures = read.stored->figures;
+  // What the open partition knew about its stragglers holds until another message is due first.
+  const bool knows_stragglers =
+      entry.was_open && entry.figures && entry.figures->backlog == figures.backlog &&
+      (!figures.first_due || (entry.oldest && entry.oldest->offset == figures.first_due));
+  if (read.stored->has_stragglers && knows_stragglers) {
+    figures.first_place = entry.figures->first_place;
+    figures.later_places = entry.figures->later_places;
+    figures.frontier_bytes = entry.figures->frontier_bytes;
+    figures.finished_bytes = entry.figures->finished_bytes;
+    figures.divided = entry.figures->divided;
+    figures.later_bytes = entry.figures->later_bytes;
+  }
   entry.complete = read.stored->complete;
   entry.next_due = read.stored->next_due;
   entry.current = true;
-  entry.needs_opening = read.stored->has_leases || (read.stored->is_approximate && !entry.was_open);
+  entry.needs_opening = read.stored->has_leases ||
+                        (read.stored->is_approximate && !entry.was_open) ||
+                        (read.stored->has_stragglers && !knows_stragglers);
   if (entry.needs_opening) {
     entry.counted = false;
     entry.figures.reset();

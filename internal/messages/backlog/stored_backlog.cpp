@@ -23,16 +23,23 @@ struct Segment {
   FileStat stat;
 };
 
-// Returns the segments in order of their offsets. Fails if there are none.
-// `settled_below`, which may be null, receives seglog::LogView::settled_below.
+// As in seglog::LogView.
+struct FreeingMarks {
+  Offset settled_below{0}, stand_ins_end{0};
+};
+
+// Returns the segments in order of their offsets. Fails if there are none. `marks` may be null.
 Result<std::vector<Segment>> list_segments(FileSystem& fs, const std::string& directory,
-                                           Offset* settled_below = nullptr) {
+                                           FreeingMarks* marks = nullptr) {
   NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
   std::vector<Segment> segments;
   for (const std::string& name : names) {
-    if (const auto mark = seglog::parse_log_file_name(name, seglog::kSettledSuffix);
-        mark && settled_below != nullptr)
-      *settled_below = *mark;
+    if (marks != nullptr) {
+      *marks = {
+          seglog::parse_log_file_name(name, seglog::kSettledSuffix).value_or(marks->settled_below),
+          seglog::parse_log_file_name(name, seglog::kStandInsSuffix)
+              .value_or(marks->stand_ins_end)};
+    }
     const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);
     if (!base) continue;
     std::string path = join_path(directory, name);
@@ -186,8 +193,8 @@ void count_states(const delivery::StoredState& state, const Counting& how, Offse
                                               &std::pair<Offset, std::uint64_t>::first);
 }
 
-// `records` is the number of those from `first_unacked` on.
-void estimate_finished(BacklogFigures& figures, std::uint64_t records) {
+void estimate_finished(BacklogFigures& figures) {
+  const std::uint64_t records = figures.later_places;
   const double unfinished = figures.backlog >= records ? 1
                                                        : static_cast<double>(figures.backlog) /
                                                              static_cast<double>(records);
@@ -198,13 +205,16 @@ void estimate_finished(BacklogFigures& figures, std::uint64_t records) {
 
 }  // namespace
 
-void divide_size(BacklogFigures& figures, const seglog::LogView& view, Offset end) {
-  figures.frontier_bytes = std::min(view.bytes_from(figures.first_unacked), figures.size_bytes);
+void divide_size(BacklogFigures& figures, const seglog::LogView& view, Offset first_place,
+                 Offset end) {
+  figures.first_place = first_place;
+  figures.later_places = end.minus(std::min(first_place, end));
+  figures.frontier_bytes = std::min(view.bytes_from(first_place), figures.size_bytes);
   // A log without records has neither kind.
   if (end <= view.oldest()) return;
-  estimate_finished(figures, end.minus(std::min(figures.first_unacked, end)));
-  if (figures.first_unacked <= view.oldest() || figures.first_unacked >= end) return;
-  figures.divided = seglog::segment_of(view, figures.first_unacked);
+  estimate_finished(figures);
+  if (first_place <= view.oldest() || first_place >= end) return;
+  figures.divided = seglog::segment_of(view, first_place);
   figures.later_bytes =
       figures.divided.base == view.active.base ? 0 : view.bytes_from(figures.divided.end);
 }
@@ -213,15 +223,14 @@ void correct_division(BacklogFigures& figures, std::uint64_t passed_bytes) {
   if (figures.divided.bytes == 0) return;
   const std::uint64_t rest = figures.divided.bytes - std::min(figures.divided.bytes, passed_bytes);
   figures.frontier_bytes = std::min(rest + figures.later_bytes, figures.size_bytes);
-  // From `first_unacked` on, the lag has only the backlog and acked records.
-  estimate_finished(figures, figures.lag - std::min(figures.lag, figures.dropped));
+  estimate_finished(figures);
 }
 
 Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& directory,
                                           const Assignment& row, std::optional<Offset> start,
                                           Tail tail, const Counting& how) {
-  Offset settled_below{0};
-  NARAD_TRY(std::vector<Segment> segments, list_segments(fs, directory, &settled_below));
+  FreeingMarks marks;
+  NARAD_TRY(std::vector<Segment> segments, list_segments(fs, directory, &marks));
   NARAD_TRY(const auto hwm, read_hwm(fs, directory));
   if (hwm && row.log != LogId(0) && hwm->log != row.log) {
     return Error(Errc::data_loss, cat(directory, " holds another log than the metadata names"));
@@ -234,18 +243,21 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
     NARAD_TRY(end, scan_tail(fs, segments.back(), end));
     stored.complete = true;
   }
-  const Offset oldest = std::min(start.value_or(segments.front().base), end);
-  const delivery::StoredStateQuery query{row.incarnation.value(), std::min(settled_below, oldest),
-                                         how.now, how.setback};
+  const Offset first_segment = std::min(start.value_or(segments.front().base), end);
+  const Offset oldest = marks.stand_ins_end > first_segment ? Offset(0) : first_segment;
+  const delivery::StoredStateQuery query{
+      row.incarnation.value(), std::min(marks.settled_below, oldest), how.now, how.setback};
   NARAD_TRY(const delivery::StoredState state, delivery::read_stored_state(fs, directory, query));
   stored.figures = count_unacked(state.positions, {oldest, end});
   count_states(state, how, end, stored);
   if (!is_clean && stored.figures.backlog > 0) stored.is_approximate = true;
   const Offset first = stored.figures.first_due.value_or(stored.figures.first_unacked);
+  stored.has_stragglers = stored.figures.first_unacked < first_segment;
   stored.first_is_remote = first < segments.front().base;
   stored.figures.segments = segments.size();
   for (const Segment& segment : segments) stored.figures.size_bytes += segment.stat.size;
-  divide_size(stored.figures, view_of(segments, end), end);
+  divide_size(stored.figures, view_of(segments, end),
+              std::max(stored.figures.first_unacked, first_segment), end);
   stored.segment_written = segment_of(segments, first).stat.mtime;
   return stored;
 }

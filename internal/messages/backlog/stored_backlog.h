@@ -27,17 +27,21 @@ struct BacklogFigures {
   // The first unacked record that is not delayed. It is set only when files are read.
   std::optional<Offset> first_due = {};
   std::uint64_t behind_key = 0;      // the files do not show it
-  std::uint64_t frontier_bytes = 0;  // the part of `size_bytes` from `first_unacked` on
+  std::uint64_t frontier_bytes = 0;  // the part of `size_bytes` from `first_place` on
   std::uint64_t finished_bytes = 0;  // the part that settled messages take; an estimate
-  // The segment with records on both sides of `first_unacked`, if there is one, and the size of the
+  // The lowest offset that holds an unacked record or its stand-in, and how many follow from it on.
+  Offset first_place{0};
+  std::uint64_t later_places = 0;
+  // The segment with records on both sides of `first_place`, if there is one, and the size of the
   // later ones.
   seglog::SegmentInfo divided = {};
   std::uint64_t later_bytes = 0;
 };
 
-// Sets the last four figures from the others. `end` is the high watermark.
-void divide_size(BacklogFigures& figures, const seglog::LogView& view, Offset end);
-// Corrects them with the number of bytes that `figures.divided` has below `first_unacked`.
+// Sets the last six figures from the others. `end` is the high watermark.
+void divide_size(BacklogFigures& figures, const seglog::LogView& view, Offset first_place,
+                 Offset end);
+// Corrects them with the number of bytes that `figures.divided` has below `first_place`.
 void correct_division(BacklogFigures& figures, std::uint64_t passed_bytes);
 
 struct StoredBacklog {
@@ -51,7 +55,8 @@ struct StoredBacklog {
   bool first_is_remote = false;        // that record precedes the oldest file
   UnixMillis delayed_until{0};         // of that record, if it had a delay
   std::optional<UnixMillis> next_due;  // when the first of the delayed records becomes ready
-  bool has_leases = false;  // only an open partition knows when they end, and who holds them
+  bool has_leases = false;      // only an open partition knows when they end, and who holds them
+  bool has_stragglers = false;  // only an open partition knows their ages and their places
   // An open partition may know more: the delays that a crash has kept from being stored, the state
   // that replaces damaged files, what waits behind a key, or the ages after a backoff.
   bool is_approximate = false;

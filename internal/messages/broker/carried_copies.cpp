@@ -91,7 +91,7 @@ Task<Result<PeekPage>> read_unsettled(Env& env, const storage::Pin& pin, Message
 
 bool may_have_carried(const Topic& topic, const storage::Pin& pin) {
   return !topic.ordering.deduplicates() &&
-         (topic.freed_after_ms() || pin->carry || pin->log->settled_below() > Offset(0));
+         (topic.freed_after_ms() || pin->carry || pin->log->freed_below() > Offset(0));
 }
 
 Task<Mutex::Guard> hold_offsets(Env& env, const Topic& topic, const storage::Pin& pin) {

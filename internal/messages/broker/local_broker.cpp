@@ -5,6 +5,7 @@
 
 #include "internal/core/model/disks/store_errors.h"
 #include "internal/core/model/messages/attributes.h"
+#include "internal/messages/broker/dead_letter_room.h"
 #include "internal/storage/deduplication/deduplicator.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "pkg/async/timeout.h"
@@ -352,6 +353,14 @@ Task<Result<std::optional<StoredRecord>>> LocalBroker::replay(TopicPartition id,
   for (auto& record : batch.value().records) {
     if (record.offset == offset) co_return std::optional<StoredRecord>(std::move(record));
   }
+  if (const auto& absent = batch.value().absent; !absent.empty() && absent.front().from == offset) {
+    co_return Error(Errc::gone,
+                    cat("offset ", offset, " of partition ", to_string(id),
+                        offset < (*pin)->log->first_segment().base
+                            ? cat(" was settled and has been freed; the oldest is ",
+                                  (*pin)->log->first_segment().base)
+                            : std::string(" holds no message, only the copy of an earlier one")));
+  }
   co_return Error(Errc::gone, cat("the record at offset ", offset, " is unreadable"));
 }
 
@@ -408,6 +417,9 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
+  if (feature_level() >= kStragglersFeatureLevel && are_dead_letters(batch)) {
+    NARAD_CO_TRY(co_await check_room_for_dead_letters(env_, pin->directory, batch));
+  }
   // Nothing may suspend until the batch is queued: a deletion waits only for queued batches.
   metastore_.view()->deletions.drop_covered(batch);
   std::vector<std::pair<std::size_t, MessagePtr>> delayed;  // by their indices

@@ -132,9 +132,10 @@ class LocalBroker {
 
   // ---- Freeing settled messages (local_freeing.cpp). Errors are as above.
 
-  // Makes the consumer state durable on every in-sync replica, and returns the position that it has
-  // at least.
-  Task<Result<Offset>> store_position(TopicPartition id, Incarnation incarnation);
+  // Makes the consumer state durable on every in-sync replica, and returns what was settled
+  // before that.
+  Task<Result<delivery::ConsumerPositions>> store_position(TopicPartition id,
+                                                           Incarnation incarnation);
   struct Copied {
     Offset attached{0};  // the lowest Topic::copied_from() of the children
     Offset from{0}, end{0};

@@ -1,5 +1,6 @@
 // The part of LocalBroker that counts the unsettled messages that a shorter retention would delete.
 #include "internal/messages/broker/local_broker.h"
+#include "internal/storage/partition_log/stand_in_index.h"
 #include "pkg/env/blocking.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/retention.h"
@@ -8,7 +9,7 @@ namespace narad::broker {
 namespace {
 
 UnsettledRecords unsettled_records_of(const storage::Pin& pin) {
-  const delivery::ConsumerPositions positions = pin->delivery->positions();
+  const delivery::ConsumerPositions positions = pin->delivery->settled();
   UnsettledRecords records;
   records.all = {std::max(positions.frontier, pin->log->oldest()), pin->log->hwm()};
   for (const delivery::OffsetRun& run : positions.acked_ahead)
@@ -61,8 +62,15 @@ Task<Result<ExpiringCount>> LocalBroker::expiring(wire::ExpiringCall call) {
     for (const seglog::SegmentInfo& object : objects)
       segments.push_back({object.end, object.mtime});
   }
+  NARAD_CO_TRY(co_await (*pin)->log->await_stragglers(Deadline::after(env_, kStoreWaitMax)));
   NARAD_CO_TRY(check(storage::Purpose::inspect, *topic, *pin));
   const UnsettledRecords records = unsettled_records_of(*pin);
+  std::vector<DatedSegment> stragglers;
+  const StandInIndex& index = (*pin)->log->stand_ins();
+  for (const auto* next = index.at_or_after(records.all.begin);
+       next != nullptr && next->first < (*pin)->log->first_segment().base;
+       next = index.at_or_after(next->first.next()))
+    stragglers.push_back({next->first.next(), next->committed()});
   const UnixMillis now = env_.clock.wall_millis();
   // An object's time counts instead of its file's.
   const Offset from =
@@ -70,6 +78,7 @@ Task<Result<ExpiringCount>> LocalBroker::expiring(wire::ExpiringCall call) {
   NARAD_CO_TRY(const std::vector<DatedSegment> files,
                co_await date_files(env_, *pin->shared(), from, now.plus(-call.retention_ms)));
   segments.insert(segments.end(), files.begin(), files.end());
+  segments.insert(segments.begin(), stragglers.begin(), stragglers.end());
   co_return count_expiring(records, segments, now, call.retention_ms);
 }
 

@@ -64,14 +64,15 @@ MessageAttributes carried_attributes(const StoredRecord& record, UnixMillis comm
 
 }  // namespace
 
-Task<Result<Offset>> LocalBroker::store_position(TopicPartition id, Incarnation incarnation) {
+Task<Result<delivery::ConsumerPositions>> LocalBroker::store_position(TopicPartition id,
+                                                                      Incarnation incarnation) {
   NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation, Watermark::may_lag));
   const auto& [topic, pin] = queue;
-  if (!pin) co_return Offset(0);
+  if (!pin) co_return delivery::ConsumerPositions();
   NARAD_CO_TRY(check(storage::Purpose::change, *topic, *pin));
-  const Offset frontier = (*pin)->delivery->stats().frontier;
+  delivery::ConsumerPositions settled = (*pin)->delivery->settled();
   NARAD_CO_TRY(co_await store_acks(std::move(id), incarnation));
-  co_return frontier;
+  co_return settled;
 }
 
 Task<Result<Offset>> LocalBroker::settle_copied(TopicPartition id, Incarnation incarnation,

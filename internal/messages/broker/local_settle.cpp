@@ -234,7 +234,7 @@ Task<Result<void>> LocalBroker::ack_carried(const metastore::TopicRow& row, cons
   std::optional<StoredRecord> record;
   if (read && !read.value().records.empty() && is_handle_of(handle, read.value().records.front())) {
     record = std::move(read.value().records.front());
-  } else if (!read && handle.offset < pin->log->settled_below()) {
+  } else if (handle.offset < pin->log->freed_below()) {
     NARAD_CO_TRY(record, co_await find_copy(env_, pin, handle, search_turns_, deadline));
   }
   if (!record) co_return lease_lost();

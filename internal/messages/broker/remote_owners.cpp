@@ -19,17 +19,28 @@ constexpr Nanos kWakeDeadline = 2s;
 constexpr std::size_t kQuickBytes = 64 * 1024;
 constexpr std::uint32_t kQuickRecords = 16;  // limits a consume, whose response size is unknown
 
+// This node knows the partition, so the metadata of one of the two is behind.
+Error unless_unknown(const std::string& node, const Error& error) {
+  if (error.code() != Errc::not_found) return error;
+  return Error(Errc::not_owner,
+               cat("node ", node, " does not know the partition; retry: ", error.text()));
+}
+
+Result<std::vector<Result<void>>> read_outcomes(const std::string& node, std::string_view body) {
+  NARAD_TRY(std::vector<Result<void>> outcomes, wire::decode_settled(body));
+  for (Result<void>& outcome : outcomes) {
+    if (!outcome) outcome = unless_unknown(node, outcome.error());
+  }
+  return outcomes;
+}
+
 Error refusal(const std::string& node, const http::Response& response) {
   const Error error = wire::error_of_refusal(response.status, response.body);
   if (error.has(wire::kDeclined))
     return error.with_code(Errc::unreachable)
         .with_reason(kNotSent)
         .with_context(cat("node ", node));
-  // This node knows the partition, so the metadata of one of the two is behind.
-  if (error.code() == Errc::not_found)
-    return Error(Errc::not_owner,
-                 cat("node ", node, " does not know the partition; retry: ", error.text()));
-  return error;
+  return unless_unknown(node, error);
 }
 
 }  // namespace
@@ -82,9 +93,9 @@ Task<Result<std::vector<LeasedMessage>>> RemoteOwners::consume(
 Task<Result<std::vector<Result<void>>>> RemoteOwners::settle(std::string node,
                                                              wire::SettleCall call) {
   const std::size_t count = call.handles.size();
-  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::quick, "/peer/v1/settle",
+  NARAD_CO_TRY(auto body, co_await ask(node, peer::Lane::quick, "/peer/v1/settle",
                                        wire::encode(call), kReadDeadline));
-  NARAD_CO_TRY(auto outcomes, wire::decode_settled(body));
+  NARAD_CO_TRY(auto outcomes, read_outcomes(node, body));
   if (outcomes.size() != count) {
     co_return Error(Errc::internal, cat("the settle request had ", count,
                                         " handles, but the number of outcomes in the response is ",
@@ -95,9 +106,9 @@ Task<Result<std::vector<Result<void>>>> RemoteOwners::settle(std::string node,
 
 Task<Result<std::vector<Result<void>>>> RemoteOwners::revoke(std::string node,
                                                              wire::RevokeCall call) {
-  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::quick, "/peer/v1/revoke",
+  NARAD_CO_TRY(auto body, co_await ask(node, peer::Lane::quick, "/peer/v1/revoke",
                                        wire::encode(call), kRevokeDeadline));
-  co_return wire::decode_settled(body);
+  co_return read_outcomes(node, body);
 }
 
 Task<Result<std::optional<StoredRecord>>> RemoteOwners::replay(std::string node,

@@ -14,7 +14,6 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr std::uint32_t kBatchRecordsMax = 1000;
 constexpr Nanos kHold = 24h;         // the lease on a batch, which its attempt ends
 constexpr Nanos kPassInterval = 1s;  // also how soon a change of the metadata is noticed
 constexpr Nanos kPassPause = 10ms;   // after a pass, so that a burst of nacks costs few passes
@@ -166,7 +165,7 @@ Task<Result<bool>> Service::move_batch(Source source) {
   if (!guard) co_return guard.error();
   // Without a target, one record is taken all the same, so that the attempt fails only if exhausted
   // messages are blocked.
-  const std::uint32_t wanted = current_target(source) ? kBatchRecordsMax : 1;
+  const std::uint32_t wanted = current_target(source) ? schedule_.batch_of(source) : 1;
   NARAD_CO_TRY(std::vector<broker::LeasedMessage> taken,
                co_await local_.take_exhausted(source.id, source.incarnation, wanted, kHold));
   // A node that is not caught up may refuse to lease, so finding nothing proves nothing there.
@@ -175,7 +174,8 @@ Task<Result<bool>> Service::move_batch(Source source) {
   held.reserve(taken.size());
   for (const broker::LeasedMessage& message : taken)
     held.push_back({message.handle.offset, delivery::LeaseNonce(message.handle.nonce)});
-  const Result<void> moved = co_await move_taken(std::move(source), std::move(taken));
+  const Result<void> moved = co_await move_taken(source, std::move(taken));
+  schedule_.note_batch(source, held.size(), moved.has_value());
   (void)guard.value().source->delivery->settle_many(SettleMode::release, held, Nanos(0));
   if (!moved) co_return moved.error();
   co_return true;

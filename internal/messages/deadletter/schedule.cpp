@@ -74,6 +74,18 @@ std::vector<Source> Schedule::start(Time now) {
   return started;
 }
 
+std::uint32_t Schedule::batch_of(const Source& source) const {
+  const auto at = entries_.find(source);
+  return at == entries_.end() ? kBatchRecordsMax : at->second.batch;
+}
+
+void Schedule::note_batch(const Source& source, std::size_t records, bool moved) {
+  const auto at = entries_.find(source);
+  if (at == entries_.end() || records == 0) return;
+  const std::size_t next = moved ? 2 * std::size_t{at->second.batch} : records / 2;
+  at->second.batch = static_cast<std::uint32_t>(std::clamp<std::size_t>(next, 1, kBatchRecordsMax));
+}
+
 // Returns null if the partition is no longer tracked.
 Schedule::Entry* Schedule::end_attempt(const Source& source) {
   const std::size_t ended = std::erase(running_, source);

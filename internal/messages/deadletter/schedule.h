@@ -27,6 +27,7 @@ class Schedule {
 
   // Each attempt holds about 4 MiB of records.
   static constexpr std::size_t kAttemptsMax = 4;
+  static constexpr std::uint32_t kBatchRecordsMax = 1000;
   static constexpr Time kPauseMin = std::chrono::milliseconds(50);
   static constexpr Time kPauseMax = std::chrono::seconds(5);
   // A topic's failures are logged once they have lasted this long, and then at this interval.
@@ -45,6 +46,10 @@ class Schedule {
   // Returns the partitions for which an attempt must start now. Each attempt
   // must be ended with succeeded() or failed().
   std::vector<Source> start(Time now);
+  // Returns how many records the attempt takes. A nearly full disk refuses large batches, so the
+  // number halves with each batch that fails, and doubles with each that is moved.
+  std::uint32_t batch_of(const Source& source) const;
+  void note_batch(const Source& source, std::size_t records, bool moved);
   // `moved` is false if the attempt found nothing to move, for example during a freeze.
   void succeeded(const Source& source, bool moved, Time now);
   enum class Report : std::uint8_t {
@@ -74,6 +79,7 @@ class Schedule {
     Settings settings;
     bool unchecked = true;  // it may be closed, and may have exhausted messages all the same
     std::uint64_t waiting = 0;
+    std::uint32_t batch = kBatchRecordsMax;
     Time not_before{0};
     Time pause{0};  // after the last failure; 0 if the last attempt succeeded
     std::optional<Time> blocked_since;

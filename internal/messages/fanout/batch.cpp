@@ -48,7 +48,8 @@ bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limit
     if (now < *last_due_) return false;
   }
   const std::size_t size = record.bytes();
-  if (!empty() && (records() >= limits.records || bytes_ + size > limits.bytes)) return false;
+  if (!messages_.empty() && (records() >= limits.records || bytes_ + size > limits.bytes))
+    return false;
   auto message = std::make_shared<Message>();
   message->incarnation = cursor.child_incarnation;
   message->topic = cursor.child;
@@ -66,6 +67,7 @@ bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limit
   if (cursor.deduplicated && feature_level_ >= kWindowMarksFeatureLevel)
     mark_as_copy(message->attributes);
   messages_.push_back(std::move(message));
+  offsets_.push_back(end_);
   bytes_ += size;
   end_ = end_.next();
   return true;
@@ -76,24 +78,33 @@ void Batch::skip_to(Offset to) {
   end_ = to;
 }
 
+bool Batch::pass_absent(Offset to) {
+  constexpr std::uint64_t kSpanMax = 1U << 20U;  // Progress has a bit for each offset
+  NARAD_ASSERT(to >= end_);
+  absent_ += to.minus(end_);
+  end_ = to;
+  return end_.minus(from_) <= kSpanMax;
+}
+
 void Batch::pass_returned(Progress& progress) const {
   for (std::size_t i = 0; i < messages_.size(); ++i) {
-    if (is_returned(messages_[i]->attributes)) progress.mark_copied(from_.plus(i));
+    if (is_returned(messages_[i]->attributes)) progress.mark_copied(offsets_[i]);
   }
 }
 
 void Batch::pass_unstored(const Unstored& copied, Progress& progress) const {
   for (const auto& [offset, id] : copied) {
-    if (offset >= from_ && offset.minus(from_) < records() &&
-        messages_[offset.minus(from_)]->id == id)
+    const auto at = std::ranges::lower_bound(offsets_, offset);
+    if (at != offsets_.end() && *at == offset &&
+        messages_[static_cast<std::size_t>(at - offsets_.begin())]->id == id)
       progress.mark_copied(offset);
   }
 }
 
 void Batch::list_copied(const Progress& progress, Unstored& copied) const {
   for (std::size_t i = 0; i < messages_.size(); ++i) {
-    if (progress.copied(from_.plus(i)) && !messages_[i]->id.empty())
-      copied[from_.plus(i)] = messages_[i]->id;
+    if (progress.copied(offsets_[i]) && !messages_[i]->id.empty())
+      copied[offsets_[i]] = messages_[i]->id;
   }
 }
 
@@ -101,7 +112,7 @@ std::vector<Part> Batch::parts(const Progress& progress, const CursorSpec& curso
                                PartitionCounts counts) const {
   std::map<PartitionId, Part> by_partition;
   for (std::size_t i = 0; i < messages_.size(); ++i) {
-    const Offset offset = from_.plus(i);
+    const Offset offset = offsets_[i];
     if (progress.copied(offset)) continue;
     const PartitionId to = child_partition(cursor, messages_[i]->key, offset, counts);
     Part& part = by_partition[to];

@@ -62,8 +62,8 @@ struct Part {
   CommitBatch commit;
 };
 
-// The offsets [from, end) of the parent that a cursor passes in one step. They are either all
-// records to copy, or all records that cannot be read.
+// The offsets [from, end) of the parent that a cursor passes in one step. They are either records
+// to copy and offsets without a message, or all records that cannot be read.
 class Batch {
  public:
   // The copies have only what the cluster's feature level allows: the derived id of a record that
@@ -78,6 +78,8 @@ class Batch {
            std::optional<UnixMillis> committed = {});
   // Passes over the records below `to`. REQUIRES: the batch is empty.
   void skip_to(Offset to);
+  // Passes over offsets that hold no message. After false, no records may be added.
+  bool pass_absent(Offset to);
 
   // Returns the records that are not copied yet, grouped by the child's partition. Each commit has
   // origin 0, because an offset of the parent may name another record after a force-promote.
@@ -95,6 +97,7 @@ class Batch {
   Offset end() const { return end_; }
   bool empty() const { return from_ == end_; }
   std::size_t records() const { return messages_.size(); }
+  std::uint64_t absent() const { return absent_; }
   std::size_t bytes() const { return bytes_; }
   std::size_t memory_bytes() const { return bytes_ + records() * kRecordOverheadBytes; }
   // For a delay child: the due times of the first and of the last record that add() was given.
@@ -107,6 +110,8 @@ class Batch {
   Offset end_;
   std::uint64_t feature_level_;
   std::vector<MessagePtr> messages_;
+  std::vector<Offset> offsets_;  // of those
+  std::uint64_t absent_ = 0;
   std::size_t bytes_ = 0;
   std::optional<UnixMillis> first_due_, last_due_;
 };

@@ -278,17 +278,25 @@ Task<Result<void>> Cursor::fill(std::shared_ptr<Partition> log, Batch& batch) {
     const std::size_t records = std::min(wanted, limits.records - batch.records());
     NARAD_CO_TRY(ReadBatch read,
                  co_await log->read(batch.end(), records, limits.bytes - batch.bytes()));
-    const Offset readable = read.records.empty() ? read.next : read.records.front().offset;
-    if (readable > batch.end()) {
-      if (batch.empty()) batch.skip_to(readable);
+    if (!read.lost.empty() && read.lost.front().from == batch.end()) {
+      if (batch.empty()) batch.skip_to(read.lost.front().to);
       break;
     }
+    auto absent = read.absent.begin();
+    const auto pass_absent = [&] {
+      for (; absent != read.absent.end() && absent->from == batch.end(); ++absent) {
+        if (!batch.pass_absent(absent->to)) return false;
+      }
+      return true;
+    };
     const UnixMillis now = env_.clock.wall_millis();
     head_clock_ = std::max(head_clock_, env_.clock.wall() - env_.clock.boot());
     for (StoredRecord& record : read.records) {
       const UnixMillis committed = spec_.delay_ms > 0 ? log->committed_at(record) : now;
-      if (!batch.add(std::move(record), spec_, limits, now, committed)) co_return ok();
+      if (!pass_absent() || !batch.add(std::move(record), spec_, limits, now, committed))
+        co_return ok();
     }
+    if (!pass_absent()) break;
     wanted = 2 * records;
   }
   co_return ok();
@@ -368,7 +376,7 @@ void Cursor::finish_batch() {
   head_due_ = tail_at_ ? std::nullopt : batch.last_due();
   if (batch.records() > 0) shared_.metrics.finished(batch);
   inherited_.erase(inherited_.begin(), inherited_.lower_bound(batch.end()));
-  std::uint64_t dropped = progress_->advance(batch.end());
+  std::uint64_t dropped = progress_->advance(batch.end()) - batch.absent();
   if (dropped == 0) return;
   // Freed records are no loss: the child has them, or was attached after they were gone.
   const auto parent = shared_.partitions.find_open(spec_.parent.id);

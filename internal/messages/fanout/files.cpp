@@ -18,6 +18,11 @@ std::optional<metastore::OffsetRange> read_closed_range(FileSystem& fs,
   if (expected != LogId(0) && value->log != expected) return std::nullopt;
   const auto names = fs.list(directory);
   if (!names) return std::nullopt;
+  // Only an open log knows its oldest straggler.
+  if (std::ranges::any_of(names.value(), [](const std::string& name) {
+        return name.ends_with(seglog::kStandInsSuffix);
+      }))
+    return std::nullopt;
   // Segment names sort by base offset.
   for (const std::string& name : names.value()) {
     if (const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix)) {

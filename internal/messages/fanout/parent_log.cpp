@@ -9,6 +9,7 @@ namespace narad::fanout {
 namespace {
 
 constexpr Nanos kClosingPoll = std::chrono::milliseconds(100);
+constexpr Nanos kStragglersWait = std::chrono::milliseconds(500);
 
 // A tiered partition begins in the object store, not at its oldest file.
 metastore::OffsetRange with_remote_records(const storage::Partitions& partitions,
@@ -48,6 +49,8 @@ Task<Result<metastore::OffsetRange>> read_range(Env& env, storage::Partitions& p
   NARAD_CO_TRY(const storage::Pin pin,
                co_await partitions.open(partition.id, partition.ownership.incarnation,
                                         storage::OpenFor::read));
+  // Without them the range begins at 0, which loses nothing.
+  (void)co_await pin->log->await_stragglers(Deadline::after(env, kStragglersWait));
   co_return metastore::OffsetRange{pin->log->oldest(), pin->log->hwm()};
 }
 
@@ -59,7 +62,8 @@ void ParentLog::opened(const storage::OpenPartition& partition) {
   }
   // The end of the log, because a new owner's high watermark may lag behind its cursors at first.
   const Offset end = partition.log->view()->hwm;
-  const Offset at_opening(end.value() - partition.log->stats().log.records);
+  const seglog::LogStats written = partition.log->stats().log;
+  const Offset at_opening(end.value() - written.records - written.stand_ins);
   if (at_opening < hwm()) return retire();
   if (!first_hwm_) first_hwm_ = at_opening;
   log_ = partition.log;

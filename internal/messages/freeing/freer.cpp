@@ -6,9 +6,12 @@
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/messages/broker/failed_carry.h"
 #include "internal/messages/broker/local_broker.h"
+#include "internal/messages/freeing/places.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "internal/storage/tiering/tiering_service.h"
+#include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/shorten.h"
 
 namespace narad::freeing {
 namespace {
@@ -23,6 +26,11 @@ constexpr std::chrono::milliseconds kSealInterval = 30s;
 constexpr Nanos kBarrierWait = 2s;
 constexpr Nanos kRequestWait = 3s;
 constexpr Nanos kFindingsLast = 1min;  // of a partition that is visited only on request
+// A floor that has stayed for this long is no longer expected to pass the unsettled messages soon.
+constexpr Nanos kFloorRest = 10s;
+constexpr Nanos kStandInsWait = 5s;
+constexpr std::size_t kStandInsOfStep = 16'384, kStandInBytesOfStep = 4U << 20U;
+constexpr std::size_t kFailureTextBytesMax = 300;
 constexpr std::size_t kVisitsMax = 16;
 constexpr int kStepsOfVisitMax = 16;
 // A step frees what it has checked, so that space comes back during a long check.
@@ -54,6 +62,8 @@ struct Freer::Visit {
   const Assignment& row;
   Survey found;
   Plan plan;
+  bool has_stand_ins = false;  // Terms::has_stand_ins
+  bool is_short = false;
 
   bool frees() const {
     return plan.free_below > (row.remote.active() ? row.remote.start : found.log.oldest());
@@ -76,6 +86,7 @@ Freer::Freer(Env& env, Uses uses)
       }),
       visit_ended_(env),
       checking_(env),
+      copying_(env),
       tasks_(env) {}
 
 // ---- scheduling --------------------------------------------------------------------------------
@@ -119,8 +130,12 @@ void Freer::start_due_visits() {
   for (const auto& open : uses_.partitions.open_now()) {
     const auto at = entries_.find(open->id);
     if (at == entries_.end() || !at->second->selected) continue;
-    const Progress progress{open->opening, open->delivery->changes(),
-                            open->delivery->changes_made(), open->log->oldest(), open->log->hwm()};
+    const Progress progress{open->opening,
+                            open->delivery->changes(),
+                            open->delivery->changes_made(),
+                            open->log->first_segment().base,
+                            open->log->hwm(),
+                            open->log->knows_stragglers()};
     if (std::exchange(at->second->seen, progress) != progress) {
       at->second->due = now;
       start_visit(open->id, at->second);
@@ -181,12 +196,14 @@ Task<void> Freer::work() {
 Task<void> Freer::visit(TopicPartition id, EntryPtr entry) {
   Result<bool> more = true;
   Offset wanted{0};
+  std::optional<Mutex::Guard> turn;
   for (int step = 0; more && (more.value() || entry->wanted > wanted) && step < kStepsOfVisitMax;
        ++step) {
     wanted = std::max(wanted, entry->wanted);
     entry->due = Nanos::max();
-    more = co_await take_step(id, *entry, wanted);
+    more = co_await take_step(id, *entry, wanted, turn);
   }
+  turn.reset();
   const Nanos now = env_.clock.mono();
   if (!more || more.value()) entry->due = std::min(entry->due, more ? now : now + kFreeingRetry);
   if (!more && more.error().os_errno() != 0 && more.error().code() != Errc::not_found &&
@@ -236,7 +253,7 @@ const SteadyAges& Freer::ages(const TopicPartition& id) const {
 
 Terms Freer::terms_for(const Topic& topic, const Entry& entry, Offset wanted) const {
   if (!topic.freed_after_ms()) wanted = Offset(0);
-  Terms terms = terms_of(topic, uses_.clock,
+  Terms terms = terms_of(topic, uses_.metastore.view()->feature_level, uses_.clock,
                          wanted > Offset(0) ? uses_.gain_min_if_short() : uses_.gain_min());
   terms.sealed_until = env_.clock.wall_millis().plus(-kSealInterval.count());
   terms.wanted = wanted;
@@ -285,6 +302,7 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   entry.marks.erase(entry.marks.begin(), entry.marks.lower_bound(log.oldest()));
   // The files do not tell which records are delayed, and that does not change while they are
   // closed.
+  if (terms.has_stand_ins) entry.first_due = entry.obstacle = std::nullopt;
   if (found.owned) entry.first_due = log.uncarried;
   if (!found.owned && entry.first_due >= log.acks.frontier) log.uncarried = entry.first_due;
   // An obstacle that has been rescheduled may be carried now.
@@ -311,17 +329,27 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
     if (topic.tiered() && row->remote.end < entry.copies_end) log.awaited_end = entry.copies_end;
   }
 
+  if (std::exchange(entry.floor, floor_of(log)) != floor_of(log))
+    entry.floor_since = env_.clock.mono();
+  terms.floor_moves = terms.has_stand_ins && env_.clock.mono() < entry.floor_since + kFloorRest;
   Plan planned = plan_freeing(log, terms);
   // Freeing goes first, and its end brings another visit.
   if (planned.free_below <= log.oldest() && !planned.to_measure.empty()) {
     const bool measured = co_await measure(std::move(planned.to_measure), found, entry);
     if (measured) planned = plan_freeing(log, terms);
   }
-  Visit visit{id, std::move(view), topic, *row, std::move(found), std::move(planned)};
+  Visit visit{id,
+              std::move(view),
+              topic,
+              *row,
+              std::move(found),
+              std::move(planned),
+              terms.has_stand_ins,
+              wanted > Offset(0)};
   Plan& plan = visit.plan;
   if (plan.copied <= entry.examined) plan.copied = Offset(0);
   // The destination of a move may need finished work gone, but no new segment after the freeze.
-  if (!row->target_node.empty()) {
+  if (!row->target_node.empty() && (!terms.has_stand_ins || row->freeze_armed)) {
     plan.seal = plan.seal && wanted > Offset(0) && !row->freeze_armed;
     plan.carry_below = Offset(0);
   }
@@ -377,16 +405,43 @@ void Freer::schedule_next_visit(const Visit& visit, const Terms& terms, Entry& e
     visit_when(*plan.waits_for,
                std::min({terms.kept_after, terms.window_after, terms.sealed_until}));
   if (plan.in_window) visit_when(*plan.in_window, terms.window_after);
+  if (plan.awaits_floor) entry.due = std::min(entry.due, entry.floor_since + kFloorRest);
+  if (visit.row.freeze_armed && terms.has_stand_ins)
+    entry.due = std::min(entry.due, now + kFreeingRetry);
   if (plan.awaits_upload) entry.due = std::min(entry.due, now + kFreeingRetry);
   if (plan.held.by != HeldSpace::By::nothing) entry.due = std::min(entry.due, now + kRevisitMax);
 }
 
-Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offset wanted) {
+Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offset wanted,
+                                    std::optional<Mutex::Guard>& turn) {
   NARAD_CO_TRY(Visit visit, co_await make_plan(id, entry, wanted));
+  const bool awaits_index = visit.found.owned && !visit.found.owned->log->knows_stragglers();
+  if (!visit.has_work() && !awaits_index && entry.lagging >= visit.found.log.settled_below)
+    co_return false;
+  if (visit.has_stand_ins && visit.is_short && visit.plan.carry_below > Offset(0) &&
+      !visit.frees() && !turn) {
+    turn = co_await copying_.lock();
+    co_return true;  // the room may have changed meanwhile
+  }
+  const Result<bool> more = co_await carry_out(visit, entry);
+  if (!more && visit.has_stand_ins && more.error().code() != Errc::conflict) {
+    entry.held = {.by = HeldSpace::By::failure,
+                  .offset = visit.found.log.oldest(),
+                  .bytes = settled_bytes(visit.found.log),
+                  .detail = shortened(more.error().text(), kFailureTextBytesMax, "...")};
+  }
+  co_return more;
+}
+
+Task<Result<bool>> Freer::carry_out(Visit& visit, Entry& entry) {
+  const TopicPartition& id = visit.id;
   const bool follower_lags = entry.lagging < visit.found.log.settled_below;
-  if (!visit.has_work() && !follower_lags) co_return false;
   NARAD_CO_TRY(const storage::Pin pin,
                co_await uses_.partitions.open(id, entry.incarnation, storage::OpenFor::read));
+  if (!pin->log->knows_stragglers()) {
+    NARAD_CO_TRY(co_await pin->log->await_stragglers(Deadline::after(env_, kBarrierWait)));
+    co_return true;
+  }
   // Only the open partition knows enough to act on.
   if (pin.shared() != visit.found.owned) co_return true;
   entry.lagging = kNoFollower;
@@ -400,12 +455,15 @@ Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offs
   if (visit.frees() || plan.copied > Offset(0)) {
     NARAD_CO_TRY(co_await free_segments(visit, entry));
   }
-  if (postponed) co_return true;
+  // The next plan knows the room that this freeing has made.
+  if (postponed || (visit.has_stand_ins && visit.frees() && plan.carry_below > Offset(0)))
+    co_return true;
   if (plan.seal) {
     NARAD_CO_TRY(co_await seal(visit));
   }
   if (plan.carry_below > Offset(0)) {
-    NARAD_CO_TRY(co_await carry(visit, entry));
+    NARAD_CO_TRY(
+        co_await (visit.has_stand_ins ? write_stand_ins(visit, entry) : carry(visit, entry)));
   }
   // A busy partition always has more to free, which can wait for the next tick.
   co_return plan.seal || plan.carry_below > Offset(0);
@@ -455,7 +513,7 @@ Task<Result<bool>> Freer::check_inherited(Visit& visit, Entry& entry) {
 }
 
 Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
-  const auto& [id, view, topic, row, found, plan] = visit;
+  const auto& [id, view, topic, row, found, plan, has_stand_ins, is_short] = visit;
   // This node must know of every child and every change of the settings that anybody knows of.
   const auto confirm = [&]() -> Result<void> {
     const metastore::ViewPtr now = uses_.metastore.view();
@@ -474,21 +532,37 @@ Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
     NARAD_CO_TRY(examined, co_await uses_.local.settle_copied(id, row.incarnation, copied));
     if (examined < plan.copied) entry.due = Nanos(0);
   }
-  NARAD_CO_TRY(const Offset stored, co_await uses_.local.store_position(id, row.incarnation));
+  NARAD_CO_TRY(const delivery::ConsumerPositions stored,
+               co_await uses_.local.store_position(id, row.incarnation));
   entry.examined = examined;
   if (!visit.frees()) co_return ok();
   NARAD_CO_TRY(confirm());
-  if (stored < plan.free_below) co_return Error(Errc::conflict, "the consumer position has fallen");
+  Partition& log = *found.owned->log;
+  if (places_in(log, stored).frontier < plan.free_below)
+    co_return Error(Errc::conflict, "an unsettled message needs one of the segments");
   NARAD_ASSERT(plan.free_below <= floor_of(found.log), "freeing records that are still needed");
   if (uses_.on_freeing) uses_.on_freeing(id, plan.free_below);
+  const Offset stand_ins_end =
+      stored.frontier < plan.free_below ? log.stand_ins().end() : Offset(0);
   if (row.remote.active()) {
+    // Replicas remove segments as soon as the start has risen.
+    if (stand_ins_end > Offset(0)) {
+      const seglog::RetentionRule mark{.settled_below = log.view()->settled_below,
+                                       .stand_ins_end = stand_ins_end};
+      NARAD_CO_TRY(co_await log.apply_retention(mark));
+    }
     NARAD_CO_TRY(co_await uses_.tiering.raise_start(id, row, plan.free_below));
   }
-  // Proof: every in-sync replica has stored that these records are settled. Each child has them,
-  // they have left the window, none is known to be damaged, and the topic's settings let them go.
-  seglog::RetentionRule rule{.keep_cuts_from = Offset(0), .settled_below = plan.free_below};
+  // Proof: every in-sync replica has stored that these records are settled, or has their stand-ins.
+  // Each child has them, they have left the window, none is known to be damaged, and the topic's
+  // settings let them go.
+  seglog::RetentionRule rule{.keep_cuts_from = Offset(0),
+                             .settled_below = plan.free_below,
+                             .stand_ins_end = stand_ins_end};
+  // No old copy may count as finished where this log has lost stand-ins.
+  if (log.may_lack_stand_ins()) rule.given_up = log.first_local_segment().base;
   if (const auto kept = entry.marks.lower_bound(plan.free_below); kept != entry.marks.begin())
-    rule.given_up = *std::prev(kept);
+    rule.given_up = std::max(rule.given_up, std::optional(*std::prev(kept)));
   NARAD_CO_TRY(co_await uses_.partitions.retain_one(id, row, rule));
   if (const auto role = found.owned->role) role->call_followers();
   co_return ok();
@@ -501,8 +575,35 @@ Task<Result<void>> Freer::seal(const Visit& visit) {
   if (row == nullptr || row->freeze_armed || !owned.log->accepts_commits())
     co_return Error(Errc::unavailable, "the partition is frozen, or takes no commits");
   if (owned.log->view()->active.base != visit.found.log.segments.back().base) co_return ok();
-  NARAD_CO_TRY(co_await owned.log->seal());
+  NARAD_CO_TRY(co_await owned.log->seal(visit.has_stand_ins));
   if (const auto role = owned.role) role->call_followers();
+  co_return ok();
+}
+
+Task<Result<void>> Freer::write_stand_ins(const Visit& visit, Entry& entry) {
+  storage::OpenPartition& owned = *visit.found.owned;
+  if (!owned.log->accepts_commits())
+    co_return Error(Errc::unavailable, "the partition takes no commits");
+  // Until an owner has its followers' acks, it would copy messages that are settled.
+  if (!owned.knows_counts()) co_return Error(Errc::conflict, "the owner is collecting its acks");
+  const delivery::ConsumerPositions places = places_in(*owned.log, owned.delivery->settled());
+  Offset end = std::min(visit.plan.carry_below, owned.log->hwm());
+  // While space is short, a segment is freed before the next one is copied.
+  for (const seglog::SegmentInfo& segment : visit.found.log.segments) {
+    if (visit.is_short && segment.end > places.frontier) end = std::min(end, segment.end);
+  }
+  std::vector<Offset> messages =
+      messages_below(end, places, owned.log->stand_ins(), kStandInsOfStep);
+  if (messages.empty()) co_return ok();
+  entry.copies_end = kUnknownEnd;  // a commit that fails may take effect too
+  const auto committed = co_await with_timeout(
+      env_, kStandInsWait, owned.log->commit_stand_ins(std::move(messages), kStandInBytesOfStep));
+  if (!committed)
+    co_return Error(Errc::unavailable, "the copies of unsettled messages are not committed yet");
+  NARAD_CO_TRY(const Partition::StandIns copied, *committed);
+  if (copied.records == 0)
+    co_return Error(Errc::unavailable, "its oldest unsettled messages cannot be read");
+  entry.carried_bytes = copied.bytes / copied.records;
   co_return ok();
 }
 

@@ -45,6 +45,7 @@ class Freer {
     delivery::StateChanges changes;
     std::uint64_t changes_made = 0;
     Offset oldest{0}, end{0};
+    bool knows_stragglers = false;
     friend bool operator==(const Progress&, const Progress&) = default;
   };
   struct Entry {
@@ -61,8 +62,10 @@ class Freer {
     std::uint64_t changes_made = 0;                  // Delivery::changes_made() at the last visit
     std::optional<Offset> first_due = {};            // when the partition was last open
     std::uint64_t carried_bytes = 0;
-    // No carried copy lies beyond it. After a carry, and in a new period of ownership, it is
-    // unknown until the open partition shows where its log ends.
+    Offset floor{0};  // at the last visit, and since when
+    Nanos floor_since{0};
+    // No carried copy or stand-in lies beyond it. After a carry, and in a new period of ownership,
+    // it is unknown until the open partition shows where its log ends.
     Offset copies_end = kUnknownEnd;
     RaftIndex owned_by_move{0};
     // The unsettled records below `examined` are those that no child gets. That holds for one
@@ -91,7 +94,10 @@ class Freer {
   Task<void> work();
   Task<void> visit(TopicPartition id, EntryPtr entry);
   // Surveys the partition, and does what the plan says. Returns whether more may be left to do.
-  Task<Result<bool>> take_step(const TopicPartition& id, Entry& entry, Offset wanted);
+  // `turn` gets `copying_` if the step needs it.
+  Task<Result<bool>> take_step(const TopicPartition& id, Entry& entry, Offset wanted,
+                               std::optional<Mutex::Guard>& turn);
+  Task<Result<bool>> carry_out(Visit& visit, Entry& entry);
   Task<Result<Visit>> make_plan(const TopicPartition& id, Entry& entry, Offset wanted);
   Terms terms_for(const Topic& topic, const Entry& entry, Offset wanted) const;
   // Returns room_on_followers(), and has the partition visited again when that may have changed.
@@ -107,6 +113,7 @@ class Freer {
   Task<Result<void>> free_segments(const Visit& visit, Entry& entry);
   Task<Result<void>> seal(const Visit& visit);
   Task<Result<void>> carry(const Visit& visit, Entry& entry);
+  Task<Result<void>> write_stand_ins(const Visit& visit, Entry& entry);
   const Entry* find_recent(const TopicPartition& id) const;
 
   Env& env_;
@@ -120,6 +127,8 @@ class Freer {
   Nanos measured_until_{0};  // when the measurements so far are within the node's rate
   Event visit_ended_;
   Mutex checking_;  // one segment at a time, so that commits find free threads
+  // While space is short, one partition at a time copies, and frees what that has gained.
+  Mutex copying_;
   TaskGroup tasks_;
 };
 

@@ -37,6 +37,35 @@ bool is_behind(const Assignment& row, std::string_view node) {
   return row.is_follower(node) && !row.is_in_sync(*row.replica_on(node));
 }
 
+// A producer may have no right to know of other topics, so only its own is named.
+std::string why_held(const HeldSpace& held, const TopicPartition& id, std::string_view topic) {
+  const bool own = id.topic == topic;
+  const auto text = [&](std::string_view cause, std::string_view remedy) {
+    return cat("; in ", own ? "partition " + to_string(id) : "another topic", ", ", cause, ": ",
+               remedy, " (`narad cluster doctor` has the details)");
+  };
+  switch (held.by) {
+    case HeldSpace::By::nothing:
+      break;
+    case HeldSpace::By::message:
+    case HeldSpace::By::delayed:
+    case HeldSpace::By::many:
+      return text("unsettled messages hold them", "consume or delete those");
+    case HeldSpace::By::no_room:
+      return text("unsettled messages hold them, and their copies do not fit",
+                  "consume or delete those, or add space");
+    case HeldSpace::By::child:
+      return text("a child has not copied them", "let it catch up, or detach it");
+    case HeldSpace::By::unreadable:
+      return text("an unreadable record holds them", "repair it, or give it up");
+    case HeldSpace::By::window:
+      return text("the deduplication window holds them", "wait until it has passed");
+    case HeldSpace::By::failure:
+      return text("the owner fails to free them", "bring its replicas back");
+  }
+  return ", and `narad cluster doctor` says what holds them";
+}
+
 Task<http::Response> serve_free(std::function<Task<void>(wire::FreeCall)> serve,
                                 http::Request request) {
   auto call = wire::decode_free_call(request.body);
@@ -218,8 +247,15 @@ Task<void> Relief::survey_replicas(metastore::ViewPtr view, Nanos closed_for) {
     replica.oldest = log.oldest();
     replica.frees = topic.freed_after_ms().has_value();
     replica.ages.note(log.segments, log.committed, env_.clock.boot());
-    const Terms terms = terms_of(topic, uses_.clock, uses_.gain_min_if_short());
-    add_offers(log, with_ages(terms, topic, replica.ages, env_.clock.boot()), 0, replica.offers);
+    const Terms terms =
+        terms_of(topic, view->feature_level, uses_.clock, uses_.gain_min_if_short());
+    Terms aged = with_ages(terms, topic, replica.ages, env_.clock.boot());
+    add_offers(log, aged, 0, replica.offers);
+    aged.wanted = log.end();
+    aged.room = found.value().available / 2;
+    // Only the owner knows whether its attempts fail.
+    replica.held = freer_.held(id);
+    if (replica.held.by == HeldSpace::By::nothing) replica.held = plan_freeing(log, aged).held;
     for (const Offer& offer : replica.offers) replica.finished_bytes += offer.bytes;
     for (const seglog::SegmentInfo& segment : log.segments) replica.bytes += segment.bytes;
     if (replica.frees && !row.remote.active())
@@ -304,6 +340,10 @@ Relief::Finished Relief::finished_on(std::uint64_t volume) const {
   std::uint64_t most = 0;
   for (const auto& [id, replica] : replicas_) {
     if (replica.volume != volume) continue;
+    if (replica.frees && replica.held.bytes > finished.obstacle.bytes) {
+      finished.obstacle = replica.held;
+      finished.held_in = id;
+    }
     (replica.frees ? finished.held : finished.kept) += replica.finished_bytes;
     if (replica.frees || (kept[id.topic] += replica.finished_bytes) <= most) continue;
     most = kept[id.topic];
@@ -338,8 +378,8 @@ Task<Result<void>> Relief::make_room(std::string topic, Error refusal) {
   }
   if (finished_.held == 0) co_return refusal;
   co_return refusal.with_text(cat(refusal.text(), "; acked messages take ",
-                                  format_bytes(finished_.held),
-                                  " of it, and `narad cluster doctor` says what holds them"));
+                                  format_bytes(finished_.held), " of it",
+                                  why_held(finished_.obstacle, finished_.held_in, topic)));
 }
 
 // ---- size limits -------------------------------------------------------------------------------
@@ -366,7 +406,8 @@ Task<void> Relief::enforce_limit(metastore::TopicRowPtr topic, std::vector<Parti
   const auto limit = static_cast<std::uint64_t>(topic->topic.max_size_bytes);
   if (total.size_bytes <= limit || total.finished_bytes == 0) co_return;
   const metastore::ViewPtr view = uses_.metastore.view();
-  const Terms terms = terms_of(topic->topic, uses_.clock, uses_.gain_min_if_short());
+  const Terms terms =
+      terms_of(topic->topic, view->feature_level, uses_.clock, uses_.gain_min_if_short());
   const bool is_full = total.size_bytes >= limit + total.freeable_bytes;
   std::vector<Offer> offers;
   for (const PartitionId p : owned) {

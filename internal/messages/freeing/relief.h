@@ -61,6 +61,7 @@ class Relief {
     std::uint64_t volume = 0;
     Offset oldest{0};
     std::vector<Offer> offers;
+    HeldSpace held;  // if all of its space were wanted
     std::uint64_t finished_bytes = 0;
     std::uint64_t bytes = 0, freeable_bytes = 0;
     bool frees = false;                     // by its topic's settings
@@ -72,9 +73,11 @@ class Relief {
   };
   // The settled messages on the WAL's volume.
   struct Finished {
-    std::uint64_t kept = 0;  // by topics that never free any
-    std::uint64_t held = 0;  // in the other topics
-    std::string topic = {};  // that keeps the most
+    std::uint64_t kept = 0;   // by topics that never free any
+    std::uint64_t held = 0;   // in the other topics
+    std::string topic = {};   // that keeps the most
+    HeldSpace obstacle = {};  // that holds the most
+    TopicPartition held_in = {};
   };
 
   bool any_topic_frees();

@@ -91,7 +91,8 @@ bool is_mostly_below(const SegmentInfo& segment, const LogFacts& log, Offset end
 void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan& plan) {
   const Offset frontier = frontier_of(log);
   const Offset limit = carry_limit_of(log);
-  std::uint64_t freed = 0, written = 0;
+  std::uint64_t freed = 0, written = 0, passed = 0;
+  bool fits = true;
   for (std::size_t i = first; i < log.segments.size() && frontier < limit; ++i) {
     SegmentInfo segment = log.segments[i];
     const bool active = i + 1 == log.segments.size();
@@ -99,7 +100,7 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
       break;
     const SegmentSizes sizes(segment, log.measures);
     const bool known = sizes.knows_position(limit) && sizes.knows_settled(log.acks);
-    if (!known && i >= log.objects && (!active || freed + segment.bytes >= terms.gain_min))
+    if (!known && fits && i >= log.objects && (!active || freed + segment.bytes >= terms.gain_min))
       plan.to_measure.push_back(segment);
     if (active && !is_mostly_below(segment, log, limit)) break;
     segment.bytes = sizes.below(limit);
@@ -109,11 +110,23 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
         known || sizes.is_measured() ? 0 : unsettled * terms.carried_bytes;
     written += std::max(segment.bytes - sizes.settled_below(limit, log.acks), by_last_carry);
     // A segment goes only after all of its copies are written.
-    if (written - std::min(written, freed) > terms.room) break;
+    fits = fits && written - std::min(written, freed) <= terms.room;
     freed += segment.bytes;
-    const auto gain = segment.base < terms.wanted ? kCarryGainPercentIfShort : kCarryGainPercent;
-    if (frontier >= segment.end || freed * 100 < written * gain || freed - written < terms.gain_min)
+    passed += sizes.below(std::min(frontier, limit));
+    const bool is_short = segment.base < terms.wanted;
+    const auto is_worth = [&](std::uint64_t bytes) {
+      return bytes * 100 >= written * (is_short ? kCarryGainPercentIfShort : kCarryGainPercent) &&
+             bytes - written >= terms.gain_min;
+    };
+    if (frontier >= segment.end || !is_worth(freed)) continue;
+    if (!fits) {
+      plan.lacks_room = true;
+      break;
+    }
+    if (terms.floor_moves && !is_short && !is_worth(freed - std::min(freed, passed))) {
+      plan.awaits_floor = true;
       continue;
+    }
     // A seal can wait while the sealed segments alone are worth a carry.
     if (active && plan.carry_below > Offset(0)) break;
     plan.carry_below = segment.end;
@@ -134,7 +147,19 @@ void measure_for_limit(const LogFacts& log, const Terms& terms, Plan& plan) {
   }
 }
 
-HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, Offset floor) {
+// Returns the settled bytes that only the window keeps.
+HeldSpace find_held_by_window(const LogFacts& log, const Terms& terms, std::size_t first) {
+  HeldSpace held{.by = HeldSpace::By::window, .offset = log.segments[first].base};
+  for (std::size_t i = first; i < log.segments.size(); ++i) {
+    const SegmentInfo& segment = log.segments[i];
+    if (!is_in_window(segment, log, terms) || segment.base >= terms.wanted) break;
+    held.bytes += settled_bytes_in(segment, log);
+  }
+  return held.bytes > 0 ? held : HeldSpace();
+}
+
+HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, const Plan& plan) {
+  const Offset floor = plan.floor;
   HeldSpace held{.offset = floor};
   for (std::size_t i = first; i < log.segments.size() && floor < log.end(); ++i) {
     if (!is_old_enough(log.segments[i], log, terms)) break;
@@ -142,12 +167,23 @@ HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, 
     if (i + 1 == log.segments.size() && !is_ripe(log, terms)) break;
     held.bytes += settled_bytes_in(log.segments[i], log);
   }
-  if (held.bytes == 0) return {};
-  if (log.unreadable == floor) {
+  if (held.bytes == 0)
+    return terms.has_stand_ins ? find_held_by_window(log, terms, first) : HeldSpace();
+  // No unsettled message is copied out of a segment that is needed anyway.
+  const Offset needed = needed_from(log);
+  if (terms.has_stand_ins && !plan.lacks_room && needed < log.end() &&
+      std::ranges::none_of(
+          log.segments,
+          [&](const SegmentInfo& segment) { return floor < segment.end && segment.end <= needed; }))
+    held.offset = needed;
+  if (log.unreadable == held.offset) {
     held.by = HeldSpace::By::unreadable;
-  } else if (log.slowest_child && log.slowest_child->next == floor) {
+  } else if (log.slowest_child && log.slowest_child->next == held.offset) {
     held.by = HeldSpace::By::child;
     held.child = log.slowest_child->child;
+  } else if (terms.has_stand_ins) {
+    if (plan.awaits_floor) return {};
+    held.by = plan.lacks_room ? HeldSpace::By::no_room : HeldSpace::By::many;
   } else {
     held.by = floor < log.uncarried ? HeldSpace::By::delayed : HeldSpace::By::message;
   }
@@ -157,6 +193,13 @@ HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, 
 }  // namespace
 
 Offset floor_of(const LogFacts& log) { return std::min(frontier_of(log), needed_from(log)); }
+
+std::uint64_t settled_bytes(const LogFacts& log) {
+  std::uint64_t bytes = 0;
+  for (std::size_t i = log.objects; i < log.segments.size(); ++i)
+    bytes += settled_bytes_in(log.segments[i], log);
+  return bytes;
+}
 
 std::vector<Offset> cuts_of(const LogFacts& log) { return {floor_of(log), carry_limit_of(log)}; }
 
@@ -183,7 +226,7 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
               is_ripe(log, terms);
   plan.seal = plan.seal || is_too_large_for_window(log, terms);
   if (!plan.seal && terms.may_carry) plan_carry(log, terms, next, plan);
-  if (plan.carry_below == Offset(0)) plan.held = find_held(log, terms, next, plan.floor);
+  if (plan.carry_below == Offset(0)) plan.held = find_held(log, terms, next, plan);
   measure_for_limit(log, terms, plan);
   // An object stays until the store has the copies of its messages, which a restore would lack.
   plan.awaits_upload = frontier < log.awaited_end && terms.wanted == Offset(0) &&

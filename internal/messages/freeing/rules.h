@@ -29,9 +29,9 @@ struct LogFacts {
   // The last is the active one, which ends at the high watermark. Its `mtime` is that of its last
   // commit. Never empty.
   std::vector<seglog::SegmentInfo> segments;
-  UnixMillis active_since{0};  // its first commit, or a later time
-  Offset settled_below{0};     // the log's mark
-  delivery::ConsumerPositions acks;
+  UnixMillis active_since{0};        // its first commit, or a later time
+  Offset settled_below{0};           // the log's mark
+  delivery::ConsumerPositions acks;  // by place (places.h), as far as the stand-ins are known
   std::optional<ChildCursor> slowest_child = {};
   Offset copied_from{UINT64_MAX};         // no child has the records below it
   std::optional<Offset> unreadable = {};  // the first such record
@@ -57,7 +57,11 @@ struct Terms {
   Offset wanted{0};                    // space is short: segments that begin below it go at any age
   bool fanout_only = false;
   bool frees = false;  // by the topic's settings
+  // Whether unsettled records may be written again: as stand-ins, or else as carried copies.
   bool may_carry = false;
+  bool has_stand_ins = false;
+  // Whether the floor has risen lately. What it has passed then needs no copy to be freed soon.
+  bool floor_moves = false;
   std::uint64_t gain_min = 0;        // bytes that are worth a seal or a carry
   std::uint64_t carried_bytes = 0;   // of each record of the last carry
   std::uint64_t room = UINT64_MAX;   // by how many bytes a carry may fill a disk for a moment
@@ -70,7 +74,9 @@ struct Plan {
   Offset floor{0};       // no record below it is needed, apart from replay and the window
   Offset free_below{0};  // the end of the segments that go; or 0
   bool seal = false;
-  Offset carry_below{0};       // carry the unsettled records below it; or 0
+  Offset carry_below{0};       // write the unsettled records below it again; or 0
+  bool awaits_floor = false;   // that may be worth it once the floor has stopped
+  bool lacks_room = false;     // that would be worth it if the copies fitted
   bool awaits_upload = false;  // more can be done once the store has LogFacts::awaited_end
   HeldSpace held = {};
   std::uint64_t kept_bytes = 0;  // below the consumer position, and yet not to be freed
@@ -83,6 +89,7 @@ struct Plan {
 };
 
 Offset floor_of(const LogFacts& log);
+std::uint64_t settled_bytes(const LogFacts& log);  // on the local disk
 // Returns the offsets whose positions in their segments matter to a plan.
 std::vector<Offset> cuts_of(const LogFacts& log);
 bool is_old_enough(const seglog::SegmentInfo& segment, const LogFacts& log, const Terms& terms);

@@ -5,9 +5,12 @@
 #include <utility>
 
 #include "internal/core/model/disks/disk_space.h"
+#include "internal/core/model/feature_level.h"
+#include "internal/messages/freeing/places.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/delivery/stored_state.h"
 #include "internal/storage/fanout_cursors/link_files.h"
+#include "internal/storage/partition_log/stand_in_chain.h"
 #include "pkg/seglog/closed_log.h"
 #include "pkg/seglog/file_source.h"
 #include "pkg/seglog/names.h"
@@ -35,26 +38,37 @@ void take_view(LogFacts& log, const seglog::LogView& view, Offset committed) {
   log.settled_below = std::min(view.settled_below, view.oldest());
 }
 
-LogFacts facts_in_memory(storage::OpenPartition& owned) {
+LogFacts facts_in_memory(storage::OpenPartition& owned, std::uint64_t feature_level) {
   LogFacts log;
   take_view(log, *owned.log->view(), owned.log->hwm());
   log.segments.back().mtime = owned.log->stats().log.last_commit;
   log.active_since = owned.log->active_since().value_or(log.segments.back().mtime);
-  log.acks = owned.delivery->positions();
-  log.uncarried = owned.delivery->first_due().value_or(log.end());
+  log.acks = places_in(*owned.log, owned.delivery->settled());
+  if (feature_level < kStragglersFeatureLevel)
+    log.uncarried = owned.delivery->first_due().value_or(log.end());
   log.late_commits = owned.delivery->stored_leases().window_marks().late;
   return log;
 }
 
-Result<LogFacts> facts_in_files(FileSystem& fs, const std::string& directory, Incarnation topic) {
+// `followed` is the view of the log if it is open, which alone knows where its stand-ins are.
+Result<LogFacts> facts_in_files(FileSystem& fs, const std::string& directory, Incarnation topic,
+                                const seglog::LogViewPtr& followed) {
   NARAD_TRY(const seglog::ClosedLog closed, seglog::view_closed(fs, directory));
   LogFacts log;
   take_view(log, closed.view, closed.view.hwm);
   log.active_since = closed.view.active.mtime;
+  const bool has_stragglers = closed.view.stand_ins_end > Offset(0);
   // The next opening reports damaged files.
   NARAD_TRY(auto stored,
-            delivery::read_stored_state(fs, directory, {topic.value(), log.settled_below}));
+            delivery::read_stored_state(
+                fs, directory, {topic.value(), has_stragglers ? Offset(0) : log.settled_below}));
   log.acks = std::move(stored.positions);
+  if (!followed || log.acks.frontier >= log.oldest()) return log;
+  if (const auto frames = read_local_chain(fs, directory, *followed)) {
+    StandInIndex stand_ins;
+    for (const seglog::StandInFrame& frame : *frames) stand_ins.add(frame);
+    log.acks = by_place(log.acks, stand_ins);
+  }
   return log;
 }
 
@@ -96,6 +110,7 @@ Result<std::vector<std::uint64_t>> record_sizes(seglog::ByteSource& source, LogI
   NARAD_TRY(const ByteView bytes, source.at(frame.at, frame.bytes, true));
   seglog::ReadRequest request;
   request.from = frame.from;
+  request.with_stand_ins = true;
   std::vector<std::uint64_t> sizes;
   const auto sink = [&sizes](Offset, UnixMillis, const seglog::RecordView& record) {
     sizes.push_back(seglog::record_bytes(record));
@@ -132,7 +147,14 @@ Result<std::vector<Piece>> read_pieces(FileSystem& fs, const std::string& path,
 
 }  // namespace
 
-Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gain_min) {
+delivery::ConsumerPositions places_in(Partition& log, const delivery::ConsumerPositions& settled) {
+  // Until then, nothing shows which segments the stragglers need.
+  if (!log.knows_stragglers()) return {};
+  return by_place(settled, log.stand_ins());
+}
+
+Terms terms_of(const Topic& topic, std::uint64_t feature_level, storage::ClockWatch& clock,
+               std::uint64_t gain_min) {
   Terms terms{.fanout_only = topic.fanout_only};
   if (topic.max_size_bytes > 0)
     terms.limit = static_cast<std::uint64_t>(topic.max_size_bytes) / topic.partitions;
@@ -141,7 +163,8 @@ Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gai
   if (const std::optional<std::int64_t> kept_ms = topic.freed_after_ms()) {
     terms.frees = true;
     terms.kept_after = time_before(clock, *kept_ms);
-    terms.may_carry = !topic.ordering.deduplicates();
+    terms.has_stand_ins = feature_level >= kStragglersFeatureLevel;
+    terms.may_carry = terms.has_stand_ins || !topic.ordering.deduplicates();
   }
   terms.window_after = time_before(clock, topic.ordering.window_ms);
   return terms;
@@ -168,16 +191,19 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
   std::shared_ptr<storage::OpenPartition> owned = partitions.find_open(id);
   if (owned && (owned->incarnation != row->incarnation || owned->by_move != row->owned_by_move))
     co_return Error(Errc::not_owner, "the partition has changed its owner");
+  const auto replica = partitions.find_replica(id);
   auto job = [&fs = env.fs, directory = datadir::partition_path(*disk, id),
-              topic = row->incarnation, links = fanout::partition_links(*view, id),
-              known = owned ? std::optional(facts_in_memory(*owned)) : std::nullopt, deleting,
-              unmarked = owned ? owned->log->unmarked() : std::set<Offset>(),
+              followed = replica ? replica->log->view() : nullptr, topic = row->incarnation,
+              links = fanout::partition_links(*view, id),
+              known = owned ? std::optional(facts_in_memory(*owned, view->feature_level))
+                            : std::nullopt,
+              deleting, unmarked = owned ? owned->log->unmarked() : std::set<Offset>(),
               now = env.clock.wall_millis()]() -> Result<Survey> {
     Survey found;
     found.directory = directory;
     found.marks = unmarked;
-    NARAD_TRY(found.log, known ? Result<LogFacts>(*known) : facts_in_files(fs, directory, topic));
-    found.log.acks.frontier = std::max(found.log.acks.frontier, found.log.settled_below);
+    NARAD_TRY(found.log,
+              known ? Result<LogFacts>(*known) : facts_in_files(fs, directory, topic, followed));
     NARAD_TRY(add_obstacles(fs, directory, topic, links, found));
     if (deleting) {
       NARAD_TRY(check_ages(fs, directory, *deleting, now, found.log));

@@ -28,9 +28,14 @@ struct Survey {
 
 // Returns what the topic's settings allow at this moment. `gain_min` is the lowest of the node's
 // and the topic's.
-Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gain_min);
+Terms terms_of(const Topic& topic, std::uint64_t feature_level, storage::ClockWatch& clock,
+               std::uint64_t gain_min);
 // Adds what the ages of one replica prove. `now` is the steady clock's time.
 Terms with_ages(Terms terms, const Topic& topic, const SteadyAges& ages, Nanos now);
+
+// Returns what the owner may treat as settled, by place. REQUIRES: `settled` is from that
+// partition.
+delivery::ConsumerPositions places_in(Partition& log, const delivery::ConsumerPositions& settled);
 
 // With `deleting`, the segments that these terms would free get their ages as retention finds them.
 // Errors: those of the file system, and unavailable if the disk cannot be used.

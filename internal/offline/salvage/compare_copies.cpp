@@ -59,7 +59,9 @@ KeptRange kept_range_of(FileSystem& fs, const Copy& owner) {
   const auto names = fs.list(owner.directory);
   const std::optional<MoveMarker> marker = transfer::read_history(fs, owner.directory, {}).marker;
   return {owner.first, owner.settled_below,
-          names ? transfer::unexplained_below(names.value(), owner.first, marker) : owner.first};
+          names && owner.stand_ins_end <= owner.end
+              ? transfer::unexplained_below(names.value(), owner.first, marker)
+              : owner.first};
 }
 
 }  // namespace
@@ -75,7 +77,19 @@ OwnerFiles::OwnerFiles(FileSystem& copy_fs, const Copy& copy, FileSystem& owner_
                      : owner.first),
       reader_(owner_fs, owner) {}
 
+// The owner accounts for a straggler if it does for the stand-in, or for the original.
 RecordVerdict OwnerFiles::verdict_on(const Record& record, bool only_in_store) {
+  if (!record.stand_in) return verdict_at(record, only_in_store);
+  Record stored = record;
+  stored.number = record.stand_in->own.value();
+  const RecordVerdict verdict = verdict_at(stored, only_in_store);
+  if (is_accounted_for(verdict)) return verdict;
+  stored.number = record.stand_in->first.value();
+  const RecordVerdict original = verdict_at(stored, false);
+  return is_accounted_for(original) ? original : verdict;
+}
+
+RecordVerdict OwnerFiles::verdict_at(const Record& record, bool only_in_store) {
   const Offset offset(record.number);
   const std::optional<Offset> in_log = record.detached ? std::nullopt : std::optional(offset);
   if (reader_.holds(record)) return judge(in_log, kinship_, OwnerAnswer::equal);

@@ -49,6 +49,8 @@ class OwnerFiles {
   Offset end_of_verdict(Offset offset) const;
 
  private:
+  RecordVerdict verdict_at(const Record& record, bool only_in_store);
+
   const Kinship kinship_;
   const KeptRange kept_;
   const Offset lost_from_;  // from here to its first offset, the owner's segments have vanished

@@ -328,7 +328,10 @@ class Describer {
     for (const std::string& name : names.value()) {
       if (const auto mark = seglog::parse_log_file_name(name, seglog::kSettledSuffix))
         copy_.settled_below = std::max(copy_.settled_below, std::min(*mark, copy_.first));
+      if (const auto mark = seglog::parse_log_file_name(name, seglog::kStandInsSuffix))
+        copy_.stand_ins_end = *mark;
     }
+    copy_.has_stand_ins = copy_.has_stand_ins || copy_.stand_ins_end > Offset(0);
   }
 
   void find_end() {
@@ -356,6 +359,7 @@ class Describer {
     copy_.markers = plan.markers;
     copy_.may_lack_markers = plan.may_lack_markers || !whole || read_failed_;
     copy_.end_known = whole && !read_failed_;
+    copy_.has_stand_ins = plan.last_stand_ins || plan.damaged || !copy_.end_known;
     if (!whole) return;
     last.bytes = plan.keep_bytes;
     if (!plan.cut_at) return;

@@ -70,6 +70,8 @@ struct Copy {
   seglog::Markers markers;           // the latest, as far as the last segment shows them
   bool may_lack_markers = false;     // damage in that segment may hide one
   Offset settled_below{0};           // the mark of what it has freed; not above `first`
+  Offset stand_ins_end{0};           // seglog::LogView::stand_ins_end
+  bool has_stand_ins = true;         // false only if its files show that it has none
   // For an unfinished copy of a move (it has staging.json and no `hwm`), the highest high watermark
   // that the source reported.
   std::optional<Offset> source_hwm;

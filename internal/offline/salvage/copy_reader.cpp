@@ -7,6 +7,7 @@
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/stand_in.h"
 
 namespace narad::salvage {
 namespace {
@@ -94,6 +95,8 @@ class CopyReader final : public Reader {
     Range numbers;  // of the records that remain
     UnixMillis time;
     Result<seglog::RecordReader> records;
+    Offset base{0};
+    std::optional<seglog::StandInTable> stand_ins = {};
   };
 
   // Returns the first wanted index of the current part.
@@ -129,9 +132,16 @@ class CopyReader final : public Reader {
     if (header.is_control()) return;
     const auto raw = seglog::raw_payload(header, found.stored, scratch_);
     using Records = Result<seglog::RecordReader>;
-    frame_ = OpenFrame{&path, Range{found.at, found.at + header.frame_bytes()},
-                       Range{header.base.value(), end.value()}, header.commit_time,
-                       raw ? Records(seglog::RecordReader(raw.value())) : Records(raw.error())};
+    frame_ = OpenFrame{&path,
+                       Range{found.at, found.at + header.frame_bytes()},
+                       Range{header.base.value(), end.value()},
+                       header.commit_time,
+                       raw ? Records(seglog::RecordReader(raw.value())) : Records(raw.error()),
+                       header.base};
+    if (!header.has_stand_ins()) return;
+    frame_->stand_ins = seglog::decode_stand_in_table(header, found.stored, current_log());
+    if (!frame_->stand_ins)
+      frame_->records = Error(Errc::data_loss, "the frame's table is malformed");
   }
 
   std::optional<Item> step_frame() {
@@ -155,8 +165,15 @@ class CopyReader final : public Reader {
     record.attributes = view.value()->attributes;
     record.detached = part_ != 0;
     record.log = current_log();
+    if (frame.stand_ins) {
+      const Offset own(record.number);
+      const seglog::Original& original = frame.stand_ins->originals[own.minus(frame.base)];
+      record.stand_in = {own, original.offset};
+      record.time = original.commit_time;
+    }
     // The offset of a detached record may have been used again.
-    const auto due = copy_.rescheduled.find(Offset(record.number));
+    const auto due =
+        copy_.rescheduled.find(record.stand_in ? record.stand_in->first : Offset(record.number));
     if (!record.detached && due != copy_.rescheduled.end()) record.rescheduled = due->second;
     if (frame.numbers.count() == 0) frame_.reset();
     return record;
@@ -198,9 +215,12 @@ class CopyReader final : public Reader {
       if (!source) return abandon_segment(Gap::Kind::unreadable, source.error().text());
       source_ = std::move(source).value();
       reached_ = segment.base.value();
+      const bool resumes = options_.frame && options_.frame->segment == segment.base &&
+                           options_.frame->byte <= segment.bytes;
       scanner_.emplace(*source_, seglog::ScanOptions{
                                      .log = copy_.log,
-                                     .expected = segment.base,
+                                     .at = resumes ? options_.frame->byte : 0,
+                                     .expected = resumes ? options_.frame->offset : segment.base,
                                      .bytes = segment.bytes,
                                      .end = in_last_segment() ? seglog::kNoOffset : segment_end(),
                                      .verify_from = Offset(from()),

@@ -24,11 +24,14 @@ struct CopyReadOptions {
       on_frame{};
   // If set, it is called before `on_frame` for a frame that is an epoch marker.
   std::function<void(const seglog::Marker&)> on_marker{};
+  // The frame that holds the offset of `from`, if it is known. That spares a scan of its segment.
+  std::optional<seglog::Position> frame{};
 };
 
 // Returns a reader of the log's records in offset order, followed by the detached records in file
 // order. Each offset in [copy.first, copy.end) appears once, as a record or in a gap. An unfinished
-// copy has an `uncopied` gap up to the source's high watermark. `fs` must outlive the reader.
+// copy has an `uncopied` gap up to the source's high watermark. A stand-in has its own offset, as
+// it is stored. `fs` must outlive the reader.
 std::unique_ptr<Reader> read_copy(FileSystem& fs, Copy copy, CopyReadOptions options = {});
 
 }  // namespace narad::salvage

@@ -73,6 +73,7 @@ class Dumper {
     summary.number("end_offset", copy.end.value()).number("bytes", copy.bytes());
     if (copy.source_hwm) summary.number("source_hwm", copy.source_hwm->value());
     summary.flag("replicated", copy.replicated);
+    if (copy.stand_ins_end > Offset(0)) summary.number("stand_ins_end", copy.stand_ins_end.value());
     if (copy.acks) summary.number("frontier", copy.acks->frontier.value());
     emit(summary);
     if (!copy.downloads.empty()) return download_markers(copy);
@@ -251,6 +252,7 @@ class Dumper {
     out.flag("control", header.is_control()).flag("sync_head", header.is_sync_head());
     out.flag("epoch_marker", epoch.has_value());
     if (epoch) out.number("owner_epoch", epoch->value());
+    out.flag("stand_ins", header.has_stand_ins());
     emit(out.flag("rerouted", header.is_rerouted()));
   }
 
@@ -286,6 +288,7 @@ class Dumper {
     if (!options_.records || !wanted({found.number, found.number + 1})) return;
     DumpLine out = line("record");
     out.number(unit_, found.number);
+    if (found.stand_in) out.number("stands_in_for", found.stand_in->first.value());
     if (found.origin != OriginId(0)) out.id("origin", found.origin.value());
     out.time("time", found.time).flag("detached", found.detached);
     if (!found.topic.empty()) {

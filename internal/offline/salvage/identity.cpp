@@ -31,7 +31,8 @@ RecordIds::RecordIds(const Source& source) {
 
 MessageId RecordIds::of(const Record& record) const {
   if (!record.id.empty() || !incarnation_ || !partition_) return record.id;
-  return derived_id(*incarnation_, *partition_, Offset(record.number), record.time);
+  return derived_id(*incarnation_, *partition_,
+                    record.stand_in ? record.stand_in->first : Offset(record.number), record.time);
 }
 
 std::string deduplication_id_for(const Record& record) {

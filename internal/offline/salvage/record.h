@@ -51,6 +51,12 @@ struct Record {
   bool detached = false;
 
   LogId log{0};  // partition only
+  // Of a stand-in: its own offset, and that of its message. `time` is the message's. Which of the
+  // two `number` is depends on the reader.
+  struct StandIn {
+    Offset own{0}, first{0};
+  };
+  std::optional<StandIn> stand_in = {};
 
   std::string topic;           // WAL only, like the fields below
   Incarnation incarnation{0};  // of the topic

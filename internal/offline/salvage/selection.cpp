@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "internal/offline/salvage/copy_reader.h"
 #include "internal/offline/salvage/downloads.h"
+#include "internal/offline/salvage/message_reader.h"
 #include "internal/offline/salvage/mirror_reader.h"
 #include "internal/storage/datadir/names.h"
 #include "pkg/base/text.h"
@@ -68,7 +68,7 @@ Result<Copy> describe_partition(FileSystem& fs, const std::string& directory, Lo
 
 Selection::Selection(FileSystem& fs, Source source, SelectionOptions options)
     : source_(std::move(source)), options_(std::move(options)) {
-  reader_ = source_.copy ? read_copy(fs, *source_.copy) : read_wal(fs, *source_.wal);
+  reader_ = source_.copy ? read_messages(fs, *source_.copy) : read_wal(fs, *source_.wal);
   if (options_.against) against_.emplace(fs, source_.copy.value_or(Copy()), fs, *options_.against);
   if (source_.copy) count_missing_segments(*source_.copy);
 }

@@ -74,7 +74,7 @@ Task<Result<operations::ReplicaLog>> Replicas::log_of(PartitionReplica replica, 
   if (!*answer) co_return answer->error();
   const replication::ReplicaState& state = answer->value();
   co_return operations::ReplicaLog{state.last_epoch, state.end.offset, state.committed,
-                                   state.failing};
+                                   state.failing, state.lacks_older_than};
 }
 
 Task<std::string> Replicas::waiting_at(std::string owner, TopicPartition id) {

@@ -178,6 +178,30 @@ void check_held(const QueueFacts& q, Collector& out) {
           "or send long delays to a topic of their own.",
           cat("a run of delayed messages from offset ", offset));
       break;
+    case HeldSpace::By::many:
+      add("Unsettled messages take so much of a log that copying them out of the way would gain "
+          "too little.",
+          "Have them consumed, or remove them with narad topic purge or narad topic "
+          "delete-message. Send long delays to a topic of their own.",
+          cat("a run of unsettled messages from offset ", offset));
+      break;
+    case HeldSpace::By::no_room:
+      add("The disks have no room to copy unsettled messages out of the way of finished work.",
+          "Add space, or free some in another topic. Or have the messages consumed, which narad "
+          "topic peek TOPIC --partition N shows.",
+          cat("a run of unsettled messages from offset ", offset));
+      break;
+    case HeldSpace::By::window:
+      add("Deduplication windows keep finished work from being freed.",
+          "Wait until the window has passed, or add space.",
+          cat("the window from offset ", offset));
+      break;
+    case HeldSpace::By::failure:
+      add("Owners cannot free finished work.",
+          "An owner needs a quorum, and in-sync replicas that can store its acks and its copies of "
+          "unsettled messages. Bring the nodes back, or mend the named cause.",
+          cat("a failure on ", q.held_on, " (", q.held.detail, ')'));
+      break;
     case HeldSpace::By::child:
       add("Children have not copied finished work, so their parents cannot free it.",
           "See why each is behind with narad topic children PARENT. A delay child holds all that "

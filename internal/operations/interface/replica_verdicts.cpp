@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <tuple>
 
+#include "internal/cluster/metastore/state.h"
+#include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/holders.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -100,6 +102,7 @@ PromotionVerdict judge_promotion(const Assignment& row, const ReplicaSurvey& sur
   PromotionVerdict verdict;
   verdict.to = chosen;
   verdict.end = log->end;
+  verdict.older_lost_below = log->lacks_older_than;
   Offset committed = log->end;
   for (const auto& [node, other] : survey.logs) {
     if (other) committed = std::max(committed, other.value().committed);
@@ -120,6 +123,18 @@ PromotionVerdict judge_promotion(const Assignment& row, const ReplicaSurvey& sur
       verdict.unchecked.push_back(replica.node);
   }
   return verdict;
+}
+
+Offset stragglers_outside_store(const metastore::State& state, const TopicPartition& id,
+                                const RemoteLog& remote) {
+  const metastore::TopicRow* row = state.topics.find(id.topic);
+  const bool frees = row != nullptr && row->topic.freed_after_ms();
+  return frees && state.feature_level >= kStragglersFeatureLevel ? remote.start : Offset(0);
+}
+
+std::string and_older_messages(Offset lost_below) {
+  if (lost_below == Offset(0)) return {};
+  return cat(", and possibly unsettled messages below offset ", lost_below);
 }
 
 }  // namespace narad::operations

@@ -9,14 +9,19 @@
 #include "internal/core/model/topics/topic.h"
 #include "pkg/base/result.h"
 
+namespace narad::metastore {
+struct State;
+}
+
 namespace narad::operations {
 
 // What one replica holds.
 struct ReplicaLog {
   RaftIndex last_epoch{0};  // the last epoch that it has seen begin; 0 if it has no usable log
   Offset end{0};
-  Offset committed{0};   // the highest high watermark that it knows of; may lie beyond `end`
-  bool failing = false;  // a write to its log has failed recently
+  Offset committed{0};         // the highest high watermark that it knows of; may lie beyond `end`
+  bool failing = false;        // a write to its log has failed recently
+  Offset lacks_older_than{0};  // it has freed unsettled messages below this, and lacks their copies
 };
 
 struct ReplicaSurvey {
@@ -45,6 +50,7 @@ struct PromotionVerdict {
   // The members of the in-sync set that showed no log. They may have committed more. If there are
   // any, or after a quorum recovery, the other replicas without a log are here too.
   std::vector<std::string> unchecked = {};
+  Offset older_lost_below{0};  // unsettled messages below it may be given up too; or 0
 
   bool allowed() const { return rule.empty(); }
 };
@@ -53,5 +59,12 @@ struct PromotionVerdict {
 // refused while the owner serves the partition, and if another usable replica is further ahead.
 PromotionVerdict judge_promotion(const Assignment& row, const ReplicaSurvey& survey,
                                  const std::string& to);
+
+// Returns the offset below which a tiered partition may have unsettled messages whose only copies
+// are not uploaded yet, or 0.
+Offset stragglers_outside_store(const metastore::State& state, const TopicPartition& id,
+                                const RemoteLog& remote);
+// Returns what the record of a loss adds for such messages, or an empty string for 0.
+std::string and_older_messages(Offset lost_below);
 
 }  // namespace narad::operations

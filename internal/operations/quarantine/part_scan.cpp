@@ -6,8 +6,8 @@
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/core/model/messages/attributes.h"
 #include "internal/offline/salvage/compare_copies.h"
-#include "internal/offline/salvage/copy_reader.h"
 #include "internal/offline/salvage/identity.h"
+#include "internal/offline/salvage/message_reader.h"
 #include "internal/operations/quarantine/copy_files.h"
 #include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/quoting.h"
@@ -36,7 +36,8 @@ bool is_about_segment(const Error& error) {
 
 }  // namespace
 
-// Consecutive items of the copy. The records of the log among them are from one segment.
+// Consecutive items of the copy. The records of the log among them are from one segment, and
+// stragglers are from one frame.
 struct PartScan::Batch {
   std::vector<salvage::Record> records;
   std::vector<Frame> frames;  // that hold the records of the log, in order
@@ -49,6 +50,18 @@ struct PartScan::Files {
   salvage::Copy copy;
   std::unique_ptr<salvage::Reader> reader;  // null, or positioned at the next record
   Frame frame;                              // the one that the reader is in
+  std::optional<salvage::Item> unread;      // an item from the reader that begins the next batch
+
+  const salvage::Segment& segment_with(Offset offset) const {
+    return *std::prev(std::ranges::upper_bound(copy.segments, offset, {}, &salvage::Segment::base));
+  }
+  // Whether the record is from another part of the files than the batch.
+  bool begins_a_batch(const salvage::Record& record, const Batch& batch) const {
+    if (record.detached || batch.frames.empty()) return false;
+    const Frame& first = batch.frames.front();
+    if (first.header.has_stand_ins()) return first.header.base != frame.header.base;
+    return &segment_with(first.header.base) != &segment_with(frame.header.base);
+  }
 
   // Reads up to the batch limits, and in the log up to the offset `segment_end`. Blocking.
   Batch read(FileSystem& fs, salvage::Position from, Offset segment_end) {
@@ -57,13 +70,13 @@ struct PartScan::Files {
       options.from = from;
       options.on_frame = [this](const std::string&, std::uint64_t at,
                                 const seglog::FrameHeader& header) { frame = {at, header}; };
-      reader = salvage::read_copy(fs, copy, std::move(options));
+      reader = salvage::read_messages(fs, copy, std::move(options));
     }
     Batch batch;
     batch.next = from;
     std::size_t bytes = 0;
     while (bytes < kBatchBytesMax && batch.records.size() < kBatchRecordsMax) {
-      std::optional<salvage::Item> item = reader->next();
+      std::optional<salvage::Item> item = unread ? std::exchange(unread, {}) : reader->next();
       batch.last = !item;
       if (!item) break;
       if (auto* gap = std::get_if<salvage::Gap>(&*item)) {
@@ -76,6 +89,10 @@ struct PartScan::Files {
         continue;
       }
       auto& record = std::get<salvage::Record>(*item);
+      if (begins_a_batch(record, batch)) {
+        unread = std::move(item);
+        break;
+      }
       const bool in_log = !record.detached;
       if (in_log && (batch.frames.empty() || batch.frames.back().at != frame.at)) {
         batch.frames.push_back(frame);
@@ -147,7 +164,7 @@ Task<Result<void>> PartScan::open() {
   }
   files_ = std::make_shared<Files>();
   files_->copy = std::move(copy.value());
-  if (files_->copy.first < transfer::kept_range_of(listing_).first) {
+  if (files_->copy.first < transfer::kept_range_of(listing_).first || files_->copy.has_stand_ins) {
     auto compare = [&fs = env_.fs, files = files_,
                     theirs = transfer::history_of(listing_, order_.to.owner)] {
       return transfer::read_kinship(fs, files->copy.directory, salvage::log_history_of(files->copy),
@@ -155,16 +172,15 @@ Task<Result<void>> PartScan::open() {
     };
     kinship_ = co_await blocking(env_, "history of a quarantined copy", std::move(compare));
   }
-  if (progress_.next_part == 0) {
+  if (progress_.next_part == 0 && (!files_->copy.has_stand_ins || files_->copy.segments.empty())) {
     progress_.next_index = std::max(progress_.next_index, files_->copy.first.value());
   }
   co_return ok();
 }
 
-std::optional<SegmentExtent> PartScan::current_segment() const {
+std::optional<SegmentExtent> PartScan::segment_with(Offset next) const {
   const salvage::Copy& copy = files_->copy;
-  const Offset next(progress_.next_index);
-  if (progress_.next_part != 0 || next >= copy.end) return std::nullopt;
+  if (next >= copy.end) return std::nullopt;
   const auto after = std::ranges::upper_bound(copy.segments, next, {}, &salvage::Segment::base);
   if (after == copy.segments.begin()) return std::nullopt;
   const salvage::Segment& segment = *std::prev(after);
@@ -255,8 +271,11 @@ std::vector<CommitRecord> PartScan::classify(Batch& batch,
   std::vector<CommitRecord> stranded;
   for (salvage::Record& record : batch.records) {
     const auto offset = record.detached ? std::nullopt : std::optional(Offset(record.number));
-    const RecordVerdict verdict = verdict_on(offset, offset && is_held(*offset));
-    if (is_accounted_for(verdict)) {
+    const auto stored_at = offset && record.stand_in ? record.stand_in->own : offset;
+    const RecordVerdict verdict = verdict_on(stored_at, stored_at && is_held(*stored_at));
+    // The owner accounts for a straggler if it does for the stand-in, or has freed the original.
+    if (is_accounted_for(verdict) ||
+        (stored_at != offset && is_accounted_for(verdict_on(offset, false)))) {
       ++report.at_owner;
     } else if (offset && copy.acks && copy.acks->contains(*offset)) {
       ++report.acked;
@@ -311,7 +330,8 @@ Task<Result<std::uint64_t>> PartScan::step() {
     NARAD_CO_TRY(co_await open());
     if (progress_.done) co_return kNoneSent;
   }
-  const std::optional<SegmentExtent> here = current_segment();
+  std::optional<SegmentExtent> here;
+  if (progress_.next_part == 0) here = segment_with(Offset(progress_.next_index));
   const auto at_owner = [&] {
     return here ? segment_at_owner(listing_, files_->copy.log, here->base) : std::nullopt;
   };
@@ -321,6 +341,7 @@ Task<Result<std::uint64_t>> PartScan::step() {
       progress_.report.at_owner += here->end.minus(here->base);
       progress_.next_index = here->end.value();
       files_->reader.reset();
+      files_->unread.reset();
       co_return kNoneSent;
     }
   }
@@ -329,6 +350,7 @@ Task<Result<std::uint64_t>> PartScan::step() {
     return files->read(fs, from, end);
   };
   Batch batch = co_await blocking(env_, "read a quarantined copy", std::move(read));
+  if (!batch.frames.empty()) here = segment_with(batch.frames.front().header.base);
   NARAD_CO_TRY(const auto held, co_await held_frames(batch, at_owner()));
   PartReport report = progress_.report;
   std::vector<CommitRecord> stranded = classify(batch, held, report);

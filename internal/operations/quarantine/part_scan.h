@@ -57,7 +57,7 @@ class PartScan {
   Result<void> do_without_owner(const Error& why);
   Error owner_failed(const Error& error) const;
   // Returns the local segment that holds the next record, if that is a record of the log.
-  std::optional<SegmentExtent> current_segment() const;
+  std::optional<SegmentExtent> segment_with(Offset next) const;
   Task<Result<bool>> owner_holds_all(SegmentExtent here, SegmentExtent there);
   // Returns the owner's bytes at the positions of the batch's frames, as far as it can read them.
   Task<Result<std::string>> fetch(const Batch& batch, SegmentExtent there);

@@ -82,8 +82,10 @@ Task<Result<void>> DiskCopy::append(seglog::LogViewPtr source, seglog::Chunk chu
   NARAD_CO_TRY(context_.partitions.health().check_mounted_for_replica(disk_));
   // An open copy is a prefix of the source, whose retention has removed its last segment.
   const OldFiles old = files_->log ? OldFiles{.disposable = true} : files_->old;
-  auto begin = beginning_of(
-      context_, row, {id_, disk_, source->log, std::move(chunk), old, source->markers->front().at});
+  auto begin =
+      beginning_of(context_, row,
+                   {id_, disk_, source->log, std::move(chunk), old, source->markers->front().at,
+                    std::min(source->settled_below, source->oldest()), source->stand_ins_end});
   const Result<void> begun =
       co_await run([files = files_, directory = datadir::partition_path(disk_, id_),
                     begin = std::move(begin)](FileSystem& fs) -> Result<std::string> {

@@ -9,7 +9,11 @@ namespace narad::replication {
 
 ReplicaState state_of(const seglog::LogView& log, Offset committed) {
   const RaftIndex last_epoch = log.markers->empty() ? RaftIndex(0) : log.markers->back().epoch;
-  return {log.log, last_epoch, log.end(), committed};
+  return {.log = log.log,
+          .last_epoch = last_epoch,
+          .end = log.end(),
+          .committed = committed,
+          .lacks_older_than = log.lacks_stand_ins() ? log.oldest() : Offset(0)};
 }
 
 bool is_ahead(const ReplicaState& a, const ReplicaState& b) {

@@ -355,9 +355,9 @@ Task<Result<void>> Followers::replace(const std::string& caller, const AppendCal
     NARAD_TRY(check(caller, ref));
     return ok();
   };
-  auto work = beginning_of(
-      context_, row,
-      {ref.id, disk, call.log, call.chunk.value_or(seglog::Chunk{}), old, call.markers.front().at});
+  auto work = beginning_of(context_, row,
+                           {ref.id, disk, call.log, call.chunk.value_or(seglog::Chunk{}), old,
+                            call.markers.front().at, call.settled_below, call.stand_ins_end});
   const auto replaced = co_await context_.partitions.replace_files(
       ref.id, ref.incarnation, ref.disk, std::move(may), std::move(work));
   if (!replaced) {
@@ -400,8 +400,8 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
   }
   log->commit_up_to(call.committed);
   // This also comes first, because the append may need the space.
-  if (call.chunk && lags_in_freeing(*log, call.settled_below)) {
-    co_await follow_freeing(log, call.settled_below);
+  if (call.chunk && lags_in_freeing(*log, call)) {
+    co_await follow_freeing(log, call);
     NARAD_CO_TRY(check(caller, call.to));
   }
 
@@ -415,7 +415,7 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
     context_.note_complete(call.to.id, state);
   NARAD_CO_TRY(co_await take_consumers(call, pin, state));
   if (state.consumers) state.consumers->own = std::move(offered);
-  if (lags_in_freeing(*log, call.settled_below)) co_await follow_freeing(log, call.settled_below);
+  if (lags_in_freeing(*log, call)) co_await follow_freeing(log, call);
   if (const auto& sealed = *log->view()->sealed;
       !sealed.empty() && sealed.front().end <= call.oldest) {
     if (const auto role = role_of(pin); role && role->checks_expiry_below(call.oldest))

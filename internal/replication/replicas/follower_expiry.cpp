@@ -37,16 +37,20 @@ Task<void> follow_expiry(Context& context, std::shared_ptr<Partition> log, Offse
   (void)co_await log->apply_retention(rule);  // a later call tries again
 }
 
-bool lags_in_freeing(const Partition& log, Offset settled_below) {
-  const Offset end = std::min(settled_below, log.hwm());
+bool lags_in_freeing(const Partition& log, const AppendCall& call) {
+  const Offset end = std::min(call.settled_below, log.hwm());
   const seglog::LogViewPtr view = log.view();
-  return end > view->settled_below || (!view->sealed->empty() && view->sealed->front().end <= end);
+  return end > view->settled_below ||
+         (end == view->settled_below && call.stand_ins_end != view->stand_ins_end) ||
+         (!view->sealed->empty() && view->sealed->front().end <= end);
 }
 
-// Proof: the owner frees only committed records that are settled, and that its children have.
-Task<void> follow_freeing(std::shared_ptr<Partition> log, Offset settled_below) {
+// Proof: the owner frees only committed records that its children have, and that are settled or
+// have a stand-in on every in-sync replica. If this log lacks one, its mark says so first.
+Task<void> follow_freeing(std::shared_ptr<Partition> log, const AppendCall& call) {
   const seglog::RetentionRule rule{.keep_cuts_from = Offset(0),
-                                   .settled_below = std::min(settled_below, log->hwm())};
+                                   .settled_below = std::min(call.settled_below, log->hwm()),
+                                   .stand_ins_end = call.stand_ins_end};
   (void)co_await log->apply_retention(rule);  // a later call tries again
 }
 

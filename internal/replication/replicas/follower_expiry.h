@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "internal/replication/replicas/context.h"
+#include "internal/replication/replicas/messages.h"
 
 namespace narad::replication {
 
@@ -13,8 +14,8 @@ Task<void> follow_expiry(Context& context, std::shared_ptr<Partition> log, Offse
 
 // Removes the segments that the owner has freed, and takes over its mark. The first says whether
 // the second has work. REQUIRES: the log is a prefix of the owner's.
-bool lags_in_freeing(const Partition& log, Offset settled_below);
-Task<void> follow_freeing(std::shared_ptr<Partition> log, Offset settled_below);
+bool lags_in_freeing(const Partition& log, const AppendCall& call);
+Task<void> follow_freeing(std::shared_ptr<Partition> log, const AppendCall& call);
 
 // Whether no record of the log is needed, because all are settled or have about expired. The log
 // ends before the owner's begins, and its records from `shared_end` on were never committed.

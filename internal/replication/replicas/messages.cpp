@@ -13,6 +13,9 @@ constexpr int kHasChunkAge = 4;
 constexpr int kHasLeases = 8;
 constexpr int kAsksLeases = 16;
 constexpr int kHasSettled = 32;
+constexpr int kHasStandIns = 64;
+// Of a state that has `lacks_older_than`, which needs feature level 14.
+constexpr std::uint8_t kStateVersionWithStragglers = 2;
 
 void write_text(ByteWriter& out, std::string_view text) {
   out.varint(text.size());
@@ -77,7 +80,8 @@ Result<ReplicaRef> decode_ref(std::string_view body) {
 std::string encode(const ReplicaState& state) {
   Bytes bytes;
   ByteWriter out(bytes);
-  out.u8(kBodyVersion);
+  out.u8(state.lacks_older_than == Offset(0) ? kBodyVersion : kStateVersionWithStragglers);
+  if (state.lacks_older_than != Offset(0)) out.varint(state.lacks_older_than.value());
   out.u64(state.log.value());
   out.varint(state.last_epoch.value());
   write_position(out, state.end);
@@ -96,10 +100,13 @@ std::string encode(const ReplicaState& state) {
 
 Result<ReplicaState> decode_state(std::string_view body) {
   ByteReader in(as_bytes(body));
-  if (in.u8() != kBodyVersion) in.fail();
+  const std::uint8_t version = in.u8();
+  const Offset lacks_older_than(version == kStateVersionWithStragglers ? in.varint() : 0);
+  if (version != kBodyVersion && lacks_older_than == Offset(0)) in.fail();
   ReplicaState state{LogId(in.u64()),     RaftIndex(in.varint()), read_position(in),
                      Offset(in.varint()), in.u8() != 0,           in.u8() != 0,
                      in.u8() != 0};
+  state.lacks_older_than = lacks_older_than;
   if (in.ok() && in.remaining() > 0)
     state.consumers = HeldConsumers{in.u64(), in.u8() != 0, read_text(in)};
   if (in.ok() && in.remaining() > 0)
@@ -121,7 +128,8 @@ std::string encode(const AppendCall& call) {
   const int flags =
       (call.asks_consumers ? kAsksConsumers : 0) | (call.stores_consumers ? kStoresConsumers : 0) |
       (call.chunk_age_ms != 0 ? kHasChunkAge : 0) | (call.leases ? kHasLeases : 0) |
-      (call.asks_leases ? kAsksLeases : 0) | (call.settled_below != Offset(0) ? kHasSettled : 0);
+      (call.asks_leases ? kAsksLeases : 0) | (call.settled_below != Offset(0) ? kHasSettled : 0) |
+      (call.stand_ins_end != Offset(0) ? kHasStandIns : 0);
   Bytes last;
   if (flags != 0) ByteWriter(last).u8(static_cast<std::uint8_t>(flags));
   if (call.chunk_age_ms != 0) ByteWriter(last).varint(call.chunk_age_ms);
@@ -133,6 +141,7 @@ std::string encode(const AppendCall& call) {
     write_text(leases, call.leases->bytes);
   }
   if (call.settled_below != Offset(0)) ByteWriter(last).varint(call.settled_below.value());
+  if (call.stand_ins_end != Offset(0)) ByteWriter(last).varint(call.stand_ins_end.value());
   const std::string trailer = to_text(last);
   if (!call.chunk) return to_text(bytes) + trailer;
   write_position(out, call.chunk->from);
@@ -170,6 +179,7 @@ Result<AppendCall> decode_append(std::string_view body) {
   if ((flags & kHasLeases) != 0)
     call.leases = delivery::LeaseUpdate{{in.varint(), in.varint()}, in.varint(), read_text(in)};
   if ((flags & kHasSettled) != 0) call.settled_below = Offset(in.varint());
+  if ((flags & kHasStandIns) != 0) call.stand_ins_end = Offset(in.varint());
   if (call.settled_below > call.oldest) in.fail();
   const bool own_epoch_last = call.markers.empty() || call.markers.back().epoch == call.to.epoch;
   if (call.to.epoch == RaftIndex(0) || call.log == LogId(0) || !own_epoch_last) in.fail();

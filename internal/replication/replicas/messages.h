@@ -53,6 +53,8 @@ struct ReplicaState {
   bool took_consumers = false;
   std::optional<HeldConsumers> consumers = {};
   std::optional<HeldLeases> leases = {};  // only together with `consumers`
+  // Its first segment, if it has freed unsettled records whose stand-ins it lacks; otherwise 0.
+  Offset lacks_older_than{0};
   friend bool operator==(const ReplicaState&, const ReplicaState&) = default;
 };
 
@@ -76,6 +78,7 @@ struct AppendCall {
   std::optional<delivery::LeaseUpdate> leases = {};
   bool asks_leases = false;  // the follower is to return a journal that is later than `leases`
   Offset settled_below{0};   // the owner has freed these records; never above `oldest`
+  Offset stand_ins_end{0};   // seglog::LogView::stand_ins_end
 };
 
 std::string encode(const ReplicaRef& ref);

@@ -216,6 +216,7 @@ void OwnerCore::describe_log(AppendCall& call, const seglog::LogView& view,
   call.log = view.log;
   call.oldest = view.oldest();
   call.settled_below = std::min(view.settled_below, call.oldest);
+  call.stand_ins_end = view.stand_ins_end;
   call.committed = log.committed;
   call.end = log.sent_end().offset;
 }

@@ -6,6 +6,7 @@
 #include "internal/replication/replicas/consumer_copy.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/copied_file.h"
+#include "pkg/seglog/retention.h"
 
 namespace narad::replication {
 namespace {
@@ -80,6 +81,11 @@ storage::Partitions::Work beginning_of(const Context& context, const Row& row, N
     }
     if (!reaches_a_marker(r) && view->feature_level >= kPartialFailuresFeatureLevel) {
       NARAD_TRY(fs.open(join_path(directory, seglog::kCopiedName), OpenMode::create));
+    }
+    // No crash may leave a log that does not know that it lacks older unsettled messages.
+    if (r.stand_ins_end > Offset(0)) {
+      NARAD_TRY(seglog::mark_stand_ins(fs, directory, r.stand_ins_end));
+      NARAD_TRY(seglog::mark_settled(fs, directory, r.settled_below, r.settled_below));
     }
     NARAD_TRY(seglog::create_replica(fs, directory, r.log, r.first));
     return std::string();

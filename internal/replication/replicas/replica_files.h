@@ -16,7 +16,8 @@ struct NewReplica {
   LogId log{0};
   seglog::Chunk first;  // the beginning of the owner's oldest segment
   OldFiles old = {};    // those that are in the way are quarantined, unless they are disposable
-  seglog::Position first_marker = {};  // of the owner's log
+  seglog::Position first_marker = {};  // of the owner's log, like these marks
+  Offset settled_below{0}, stand_ins_end{0};
 };
 // The directory has a copy from before the partition had replicas, such as the one that a move left
 // on its source. Only the sweep can prove that it is redundant.

@@ -81,7 +81,7 @@ Task<Result<bool>> Repairer::repair(TopicPartition id, Offset segment) {
   const std::shared_ptr<Partition> log = replica->log;
   Result<bool> repaired = co_await repair_in_turn(log, segment);
   if (repaired || log->closed()) co_return repaired;
-  if (segment < log->local_oldest()) co_return false;  // retention removed it meanwhile
+  if (segment < log->first_local_segment().base) co_return false;  // retention removed it meanwhile
   turn->failure = repaired.error();
   turn->failed_segment = segment;
   turn->retry_at = env_.clock.mono() + kRepairRetry;
@@ -93,7 +93,7 @@ Task<Result<bool>> Repairer::repair(TopicPartition id, Offset segment) {
 
 // Covers all offsets of the segment. If files are missing after it, that includes theirs.
 Task<Result<bool>> Repairer::repair_in_turn(std::shared_ptr<Partition> log, Offset segment) {
-  if (segment < log->local_oldest()) co_return false;
+  if (segment < log->first_local_segment().base) co_return false;
   const seglog::SegmentInfo whole = seglog::segment_of(*log->view(), segment);
   seglog::Position from{whole.base, 0, whole.base};
   Failures failures;

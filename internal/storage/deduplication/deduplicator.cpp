@@ -191,15 +191,15 @@ Task<Result<void>> Deduplicator::catch_up(Incarnation incarnation, RaftIndex ass
 // Tiering keeps the window's segments on the nodes, so an outage of the store stops no commit. Only
 // a log that continues after its objects, or whose window has grown, has a part of it in the store.
 Task<Offset> Deduplicator::oldest_to_read() {
-  const Offset local = log_->local_oldest();
-  if (!remote_ || log_->oldest() >= local) co_return local;
+  const Offset local = log_->first_local_segment().base;
+  if (!remote_ || log_->first_segment().base >= local) co_return local;
   const Offset last_remote(local.value() - 1);
   const Deadline deadline = Deadline::after(env_, kStoreWaitMax);
   for (;; co_await remote_->wait_for_store()) {
     if (const std::optional<UnixMillis> committed = remote_->committed_at(last_remote))
       co_return window_start(last_remote, *committed).plus(rules_.window_ms) >
               env_.clock.wall_millis()
-          ? log_->oldest()
+          ? log_->first_segment().base
           : local;
     // This loads the objects' names. A log continues after its objects only once they are known.
     const Result<void> loaded = remote_->try_prefetch(last_remote);

@@ -23,6 +23,7 @@ constexpr Nanos kClockCheck = std::chrono::seconds(5);
 Task<void> watch_commits(DeliveryState& me) {
   for (;;) {
     co_await me.source->committed().wait();
+    me.follow_absent();
     me.selector->follow_log();
     me.offer_and_arm();
   }
@@ -79,9 +80,7 @@ Result<LoadedFiles> load_files(FileSystem& fs, const std::string& directory, std
 void resume_leases(DeliveryState& me, const DecodedLeases& stored) {
   // These are in the journal already, so the table reports only what comes after them.
   me.adopt(stored.state.positions);
-  // A position that was lost or is outdated must not make freed records count as expired.
-  if (const Offset settled = me.source->settled_below(); settled > me.table.frontier())
-    me.adopt({settled, {}});
+  me.follow_absent();
   if (!stored.state.dues.empty()) me.history.forget_file();
   if (me.config.ordered) {
     auto by_key = std::make_unique<KeySelector>(me);
@@ -337,7 +336,8 @@ Result<std::uint64_t> Delivery::purge(Offset end) {
   DeliveryState& me = *state_;
   if (me.closing) return me.closing_error();
   const LogBounds bounds = me.source->bounds();
-  me.table.advance_to(std::min(bounds.oldest, bounds.hwm));
+  me.follow_absent();
+  me.table.advance_to(bounds);
   const OffsetRun range{me.table.frontier(), std::min(end, bounds.hwm)};
   if (range.begin >= range.end) return std::uint64_t{0};
   const std::uint64_t purged = me.table.purge(range.end);
@@ -400,6 +400,7 @@ std::vector<SeenConsumer> Delivery::holders() {
 
 void Delivery::expire_below(Offset end) {
   DeliveryState& me = *state_;
+  me.follow_absent();
   if (me.closing || me.table.advance_to(std::min(end, me.source->bounds().hwm)) == 0) return;
   me.log_dropped();
   me.note_positions();
@@ -453,6 +454,13 @@ Task<Result<KeyList>> Delivery::list_keys(std::uint32_t most, KeyOrder order, De
 
 ConsumerPositions Delivery::positions() const { return state_->table.positions(); }
 
+ConsumerPositions Delivery::settled() {
+  state_->follow_absent();
+  return state_->table.settled();
+}
+
+Offset Delivery::next_unsettled(Offset at) const { return state_->table.next_unsettled(at); }
+
 DeliveryHistory Delivery::history(HistoryScope scope) const {
   return state_->history.current(scope);
 }
@@ -468,6 +476,7 @@ void Delivery::note_side_file_stored() {
 
 DeliveryStats Delivery::stats() {
   DeliveryState& me = *state_;
+  me.follow_absent();
   me.table.expire(me.now());
   const LogBounds bounds = me.source->bounds();
   DeliveryStats out = me.counters;

@@ -299,6 +299,10 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   Task<Result<void>> flush_history();
   // Returns the current frontier and acked-ahead set, for moves and statistics.
   ConsumerPositions positions() const;
+  // The same for freeing: unreadable records and all known absent offsets count as settled.
+  ConsumerPositions settled();
+  // Returns the first offset from `at` on that is not settled.
+  Offset next_unsettled(Offset at) const;
   // Holds at most what the feature level allows, whatever the `scope`.
   DeliveryHistory history(HistoryScope scope) const;
   DeliveryStats stats();

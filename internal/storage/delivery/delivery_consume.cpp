@@ -268,13 +268,14 @@ Task<Result<void>> ConsumeCall::read_selected() {
 // the table, and the remaining records go to the read-ahead buffer.
 Result<void> ConsumeCall::accept(ReadBatch batch) {
   if (!batch.lost.empty()) me_.skip_lost(std::span(selected_.leases).subspan(next_), batch.lost);
+  me_.skip_absent(batch.absent);
   const Nanos at = me_.now();
   std::size_t n = 0;  // of the batch
   for (Offset last{0}; !done() && upcoming().offset < batch.next;) {
     if (is_full()) break;
     const Lease lease = upcoming();
     if (lease.offset < std::exchange(last, lease.offset)) break;
-    if (!me_.table.is_live(at, lease)) {  // lost, or expired during the read
+    if (!me_.table.is_live(at, lease)) {  // lost, absent, or expired during the read
       release_next();
       continue;
     }

@@ -103,8 +103,8 @@ Task<void> Delivery::read_last_due_times(Deadline deadline) {
   while (!me.closing && !deadline.passed(me.env)) {
     const LogBounds bounds = me.source->bounds();
     const Offset end = std::min(me.last_due_times_from, bounds.hwm);
-    const Offset known =
-        std::max({me.due_times_read, me.table.fresh(), bounds.oldest, bounds.local});
+    const Offset known = std::max(
+        {me.due_times_read, me.table.fresh(), bounds.oldest, bounds.local, bounds.first_segment});
     if (end <= known) break;
     const Offset begin(end.value() -
                        std::min<std::uint64_t>(end.minus(known), kDueTimesBatchRecords));
@@ -121,8 +121,9 @@ Task<void> Delivery::read_last_due_times(Deadline deadline) {
       at = batch.value().next;
     }
     me.offer_and_arm();
-    if (!me.last_committed_at) me.last_committed_at = last;
-    me.last_due_times_from = first < me.last_committed_at->plus(-kUnstoredMs) ? Offset(0) : begin;
+    if (!me.last_committed_at && first <= last) me.last_committed_at = last;
+    const bool is_stored = me.last_committed_at && first < me.last_committed_at->plus(-kUnstoredMs);
+    me.last_due_times_from = is_stored ? Offset(0) : begin;
     co_await yield(me.env);
   }
 }

@@ -145,6 +145,19 @@ bool DeliveryState::adopt(const ConsumerPositions& positions) {
   return !runs.empty();
 }
 
+void DeliveryState::skip_absent(const std::vector<OffsetRun>& runs) {
+  if (runs.empty()) return;
+  for (const OffsetRun& run : table.settle_absent(runs, source->bounds().hwm)) note_settled(run, 0);
+}
+
+void DeliveryState::follow_absent() {
+  if (closing) return;
+  // A position that was lost or is outdated must not make freed records count as expired.
+  if (const Offset settled = source->bounds().settled_below; settled > table.frontier())
+    skip_absent({{table.frontier(), settled}});
+  skip_absent(source->take_absent());
+}
+
 void DeliveryState::skip_lost(std::span<const Lease> unread, const std::vector<OffsetRun>& runs) {
   const Nanos at = now();
   const Offset hwm = source->bounds().hwm;

@@ -110,6 +110,9 @@ struct DeliveryState {
   // Settles what another replica or the journal of leases knows to be settled. Returns whether any
   // of that was news.
   bool adopt(const ConsumerPositions& positions);
+  void skip_absent(const std::vector<OffsetRun>& runs);
+  // Settles the offsets that the log knows to hold no message, so that no count includes them.
+  void follow_absent();
   // Of the leased records, it skips only those of `unread`.
   void skip_lost(std::span<const Lease> unread, const std::vector<OffsetRun>& runs);
   void log_dropped();

@@ -90,7 +90,10 @@ inline constexpr std::size_t kHistoryRunsMax = 4096;  // the highest runs are ke
 struct LogBounds {
   Offset oldest{0};
   Offset hwm{0};
-  Offset local{0};  // the records below it are only in the object store
+  Offset local{0};          // the records below it may be only in the object store
+  Offset first_segment{0};  // the records below it are stragglers, and the other offsets are absent
+  Offset settled_below{
+      0};  // the records below it were freed, and have not expired; not above `oldest`
 };
 
 struct Lease {

@@ -138,7 +138,7 @@ std::optional<Offset> LeaseTable::next_to_lease(Nanos now, LogBounds bounds, Lea
 
 void LeaseTable::follow(Nanos now, LogBounds bounds) {
   expire(now);
-  advance_to(std::min(bounds.oldest, bounds.hwm));
+  advance_to(bounds);
 }
 
 ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, Allowance& allowed) {
@@ -147,7 +147,7 @@ ReserveOutcome LeaseTable::check_caps(LogBounds bounds, LeaseCaps caps, Allowanc
   if (caps.in_flight_max == 1 && has_returned_wait()) return ReserveOutcome::keeping_order;
   allowed = {caps.in_flight_max - in_flight(), caps.in_flight_max == 1};
   const std::optional<Offset> lowest = lowest_free(bounds.hwm);
-  if (ahead_full(caps)) {
+  if (ahead_full(caps, bounds.first_segment)) {
     // Only the record at the frontier may be delivered. Live leases can still be acked, so the set
     // exceeds the cap by at most their number and that of the exhausted records.
     if (lowest != frontier_) return ReserveOutcome::ahead_full;
@@ -540,7 +540,7 @@ void LeaseTable::absorb() {
   fresh_ = std::max(fresh_, frontier_);
 }
 
-bool LeaseTable::ahead_full(LeaseCaps caps) {
+bool LeaseTable::ahead_full(LeaseCaps caps, Offset first_segment) {
   const std::uint64_t restored = std::exchange(restored_acks_, 0);
   // A run of lost records counts once: the cap bounds what the set costs, and a damaged stretch of
   // a million records must not hold back the acks of those around it.
@@ -548,7 +548,7 @@ bool LeaseTable::ahead_full(LeaseCaps caps) {
   // Only a waiting record lets the acks exceed both limits. Its wait may have ended since.
   const bool waited_before =
       restored > caps.acked_ahead_max && restored - caps.acked_ahead_max > caps.in_flight_max;
-  if (waited_before || is_waiting(frontier_)) excuse_acks_ahead();
+  if (waited_before || frontier_ < first_segment || is_waiting(frontier_)) excuse_acks_ahead();
   return frontier_ >= excused_end_ || counted_acks_ >= caps.acked_ahead_max;
 }
 
@@ -659,6 +659,11 @@ std::uint64_t LeaseTable::advance_to(Offset oldest) {
   return dropped;
 }
 
+void LeaseTable::advance_to(LogBounds bounds) {
+  purge(std::min(bounds.settled_below, bounds.hwm));
+  advance_to(std::min(bounds.oldest, bounds.hwm));
+}
+
 std::uint64_t LeaseTable::purge(Offset end) {
   if (end <= frontier_) return 0;
   const std::uint64_t unsettled = dropped_below(end);
@@ -700,6 +705,16 @@ std::vector<OffsetRun> LeaseTable::adopt(const ConsumerPositions& other, Offset 
   // As after a start, these acks may exceed the limit.
   if (!runs.empty()) restored_acks_ = acked_.size();
   return runs;
+}
+
+std::vector<OffsetRun> LeaseTable::settle_absent(const std::vector<OffsetRun>& runs, Offset hwm) {
+  if (runs.empty()) return {};
+  for (const Offset leased : leased_in({runs.front().begin, runs.back().end})) {
+    if (std::ranges::upper_bound(runs, leased, {}, &OffsetRun::end)->begin <= leased)
+      erase_lease(leases_.find(leased));
+  }
+  compact_slots();
+  return adopt({Offset(0), runs}, hwm);
 }
 
 bool LeaseTable::clamp(Offset hwm) {

@@ -153,11 +153,15 @@ class LeaseTable {
   // Call when retention has deleted everything below `oldest`. Advances the frontier there and ends
   // the leases below it. Returns how many of the deleted records were not settled.
   std::uint64_t advance_to(Offset oldest);
+  // The same for all that a log with these bounds has lost, but freed records do not count.
+  void advance_to(LogBounds bounds);
   // Settles every record below `end` and ends its lease. Returns how many were not settled.
   std::uint64_t purge(Offset end);
   // Settles the records that another replica knows to be settled, except those that are leased.
   // Returns the ones that were not settled.
   std::vector<OffsetRun> adopt(const ConsumerPositions& other, Offset hwm);
+  // The same for offsets that hold no message, whose leases end. REQUIRES: `runs` ascend.
+  std::vector<OffsetRun> settle_absent(const std::vector<OffsetRun>& runs, Offset hwm);
   // Whether no record has been leased or waits.
   bool is_untouched() const { return leases_.empty() && retries_.empty() && rescheduled_.empty(); }
   // Forgets all state at or above `hwm`, so that records that later reuse those offsets are
@@ -172,6 +176,8 @@ class LeaseTable {
     return std::max({end, retries_.end(), rescheduled_.empty() ? end : rescheduled_.last().next()});
   }
   ConsumerPositions positions() const { return {frontier_, acked_.runs()}; }
+  // The same, but unreadable records count as settled too.
+  ConsumerPositions settled() const;
   // Returns the number of consumers' leases. has_leases() includes those of reserve_exhausted().
   std::uint64_t in_flight() const { return leases_.size() - exhausted_leases_; }
   // The same without those of records that retention has deleted.
@@ -372,7 +378,7 @@ class LeaseTable {
   void limit_not_acked();
   // Advances the frontier over settled runs that begin at it.
   void absorb();
-  bool ahead_full(LeaseCaps caps);
+  bool ahead_full(LeaseCaps caps, Offset first_segment);
   bool slot_is_live(const Slot& slot) const;
   void push_slot(Slot slot);
   void compact_slots();
@@ -387,8 +393,8 @@ class LeaseTable {
   RetryIndex retries_;
   std::map<Offset, std::string> rejected_;  // with their reasons
   OffsetSet rescheduled_;                   // may include settled records above the frontier
-  // Acks that piled up behind a waiting record do not count against the acked-ahead limit. Until
-  // the frontier reaches `excused_end_`, only the `counted_acks_` from there on do.
+  // Acks that piled up behind a waiting record or a straggler do not count against the acked-ahead
+  // limit. Until the frontier reaches `excused_end_`, only the `counted_acks_` from there on do.
   Offset excused_end_{0};
   std::uint64_t counted_acks_ = 0;
   std::uint64_t restored_acks_ = 0;  // ahead of the frontier at the start; 0 after the first check

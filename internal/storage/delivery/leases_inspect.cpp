@@ -92,6 +92,13 @@ void LeaseTable::add_known_acks(const std::vector<OffsetRun>& runs) {
   for (const OffsetRun& run : runs) not_acked_.erase(run);
 }
 
+ConsumerPositions LeaseTable::settled() const {
+  if (lost_.empty()) return positions();
+  OffsetSet both = acked_;
+  for (const OffsetRun& run : lost_.runs()) both.insert(run);
+  return {frontier_, both.runs()};
+}
+
 std::vector<OffsetRun> LeaseTable::known_acks() const {
   OffsetSet acked;
   for (const OffsetRun& run : acked_.runs(kHistoryRunsMax)) acked.insert(run);

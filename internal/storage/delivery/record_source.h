@@ -18,11 +18,12 @@ class Event;
 
 namespace narad::delivery {
 
-// The result of a read. Every offset of [from, next) is in either `records` or `lost`. Both are
+// The result of a read. Every offset of [from, next) is in `records`, `lost` or `absent`. All are
 // ascending.
 struct ReadBatch {
   std::vector<StoredRecord> records;
-  std::vector<OffsetRun> lost;  // permanently unreadable: damaged or missing
+  std::vector<OffsetRun> lost;    // permanently unreadable: damaged or missing
+  std::vector<OffsetRun> absent;  // offsets without a message, which count as settled
   Offset next{0};
 };
 
@@ -45,17 +46,17 @@ class RecordSource {
   virtual Task<Result<void>> prefetch(Offset offset, Deadline deadline) { co_return ok(); }
   // Extends the scan up to the HWM, if those records are in memory.
   virtual void scan_cached(KeyScan& scan) const {}
-  // Scans at least one record. REQUIRES: `from` is local, and below the HWM.
+  // Scans some records, or none if only read() can. REQUIRES: `from` is local, and below the HWM.
   virtual Task<Result<KeyScan>> scan(Offset from) = 0;
 
-  // Returns the offset below which records are gone because they were settled.
-  virtual Offset settled_below() const { return Offset(0); }
+  // Returns absent offsets that no earlier call has returned, ascending. Reads may find more.
+  virtual std::vector<OffsetRun> take_absent() { return {}; }
   // Returns the record's commit time, or an earlier one if that is too late by this node's clock.
   virtual UnixMillis committed_at(const StoredRecord& record) const { return record.commit_time; }
   virtual bool clock_is_trusted() const { return true; }
   virtual ClockSetback setback() { return {}; }
 
-  // Notified whenever the HWM rises. Lives as long as the source.
+  // Notified whenever the HWM rises, or take_absent() has news. Lives as long as the source.
   virtual Event& committed() = 0;
 };
 

@@ -1,2 +1,3 @@
-narad_directory(DEPS pkg/base pkg/async pkg/seglog internal/core/model TEST_DEPS pkg/env/real pkg/sim
+narad_directory(DEPS pkg/base pkg/async pkg/seglog internal/core/model EXT absl
+  TEST_DEPS pkg/env/real pkg/sim
   SWEEPS PartitionHistory.*)

@@ -118,6 +118,7 @@ struct Partition::Request {
       : batch(std::make_shared<const CommitBatch>(std::move(b))), done(env) {}
   std::shared_ptr<const CommitBatch> batch;
   seglog::AppendBatch append;  // views into the messages of `batch`
+  bool are_stand_ins = false;
   std::size_t bytes = 0;
   std::optional<Result<CommitOutcome>> result;
   Event done;
@@ -130,7 +131,8 @@ struct Partition::Command {
   const Kind kind;
   ActiveDigests inspected;  // of inspect
   bool with_digests = false;
-  const char* name = "";  // of job
+  const char* name = "";   // of job
+  bool as_commit = false;  // the job needs the gate's consent
   LogJob job;
   std::optional<Result<void>> result;
   Event done;
@@ -203,6 +205,7 @@ void Partition::take_log_state() {
     trim_due_ = env_.clock.mono() + kPaddingKept;
   }
   log_stats_ = log_->stats();
+  if (stragglers_) follow_stand_ins();
   if (!hwm_due_ && !log_->hwm_persisted()) hwm_due_ = env_.clock.mono() + options_.hwm_interval;
   const bool was_latched = latched();
   latched_text_ = log_->latched() ? log_->latched()->text() : std::string();
@@ -234,6 +237,10 @@ Task<void> Partition::close() {
 // ---- commits -----------------------------------------------------------------------------------
 
 Task<Result<CommitOutcome>> Partition::commit(CommitBatch batch) {
+  return enqueue(std::move(batch), {});
+}
+
+Task<Result<CommitOutcome>> Partition::enqueue(CommitBatch batch, seglog::StandInTable stand_ins) {
   last_used_ = env_.clock.mono();
   if (closing_) co_return closed_error();
   if (batch.incarnation != options_.incarnation) {
@@ -247,6 +254,8 @@ Task<Result<CommitOutcome>> Partition::commit(CommitBatch batch) {
   if (refusal_) co_return *refusal_;
   auto request = std::make_shared<Request>(env_, std::move(batch));
   request->append = to_append_batch(*request->batch);
+  request->are_stand_ins = !stand_ins.originals.empty();
+  request->append.stand_ins = std::move(stand_ins);
   request->bytes = size_of(*request->batch);
   NARAD_CO_TRY(seglog::validate(request->append));
   if (queued_bytes_ > 0 && queued_bytes_ + request->bytes > options_.queue_bytes_max) {
@@ -339,7 +348,9 @@ Task<void> Partition::commit_group() {
   if (group.empty()) co_return;
   std::vector<seglog::AppendBatch> batches;
   std::vector<std::shared_ptr<const CommitBatch>> owners;  // the job's views point into these
+  std::size_t bytes = 0;
   for (const auto& request : group) {
+    bytes += request->bytes;
     in_flight_records_ += request->append.records.size();
     batches.push_back(std::move(request->append));
     owners.push_back(request->batch);
@@ -347,7 +358,8 @@ Task<void> Partition::commit_group() {
   const UnixMillis now = env_.clock.wall_millis();
   const Nanos steady = env_.clock.boot();
   const std::optional<UnixMillis> since = active_since();
-  const bool rolls = since && options_.segment_is_old && options_.segment_is_old(*since);
+  const bool rolls = since && (is_segment_full(bytes) ||
+                               (options_.segment_is_old && options_.segment_is_old(*since)));
   // A second job costs more than it saves if the sync is fast.
   const bool sends_early = observer_ != nullptr && usual_sync_ >= options_.knobs.slow_sync;
   auto job = [log = log_, batches = std::move(batches), owners = std::move(owners), now, rolls,
@@ -391,6 +403,12 @@ Task<void> Partition::commit_group() {
   publish_group({std::move(group), std::move(staged).value(), log_->staged_commit_time()});
 }
 
+bool Partition::is_segment_full(std::size_t more_bytes) const {
+  return options_.segment_bytes_max < options_.knobs.segment_bytes &&
+         view_->active.bytes + more_bytes > options_.segment_bytes_max &&
+         options_.may_have_stragglers && options_.may_have_stragglers();
+}
+
 Task<Result<void>> Partition::send_and_sync() {
   if (log_->staged_frames().bytes == 0) co_return log_->sync_stage();  // which then does no I/O
   // The first frame of a new segment has not been offered, and must be sent before these.
@@ -410,6 +428,7 @@ void Partition::publish_group(WrittenGroup group) {
     options_.timed(name(), DiskWork::write, staged.write_took, staged.bytes);
     options_.timed(name(), DiskWork::sync, staged.sync_took, staged.bytes);
   }
+  if (!staged.stand_ins.empty()) note_written(staged.stand_ins);
   log_->publish();
   take_log_state();
   rate_.add(log_stats_.record_bytes - bytes_before, env_.clock.mono());
@@ -429,6 +448,7 @@ void Partition::publish_group(WrittenGroup group) {
 
 void Partition::finish_committed(Offset hwm_before) {
   if (on_late_commit_) report_if_late(hwm_before);
+  if (stragglers_) follow_stand_ins();
   for (; !written_.empty() && written_.front().end <= hwm(); written_.pop_front()) {
     const WrittenGroup& group = written_.front();
     for (std::size_t i = 0; i < group.requests.size(); ++i) {
@@ -438,7 +458,8 @@ void Partition::finish_committed(Offset hwm_before) {
       Offset offset = outcome.first;
       for (std::size_t r = 0; r < records.size(); ++r) {
         if (!outcome.kept[r]) continue;
-        cache_.append(offset, group.commit_time, records[r].message);
+        cache_.append(offset, group.commit_time,
+                      group.requests[i]->are_stand_ins ? nullptr : records[r].message);
         offset = offset.next();
       }
       stats_.appended += outcome.appended;
@@ -573,7 +594,7 @@ Task<void> Partition::maintain() {
 
 Task<void> Partition::mark_unreadable(Offset offset) {
   if (!options_.mark_unreadable) co_return;
-  if (offset < local_oldest() || co_await options_.mark_unreadable(offset)) {
+  if (offset < view_->oldest() || co_await options_.mark_unreadable(offset)) {
     unmarked_.erase(offset);
     co_return;
   }
@@ -610,6 +631,10 @@ Task<void> Partition::run_command() {
     command->inspected.view = view_;
     if (command->with_digests) command->inspected.blocks = log_->active_digests();
     command->result.emplace(ok());
+  } else if (auto may =
+                 command->as_commit && options_.gate ? options_.gate->before_append({}) : ok();
+             !may) {
+    command->result.emplace(std::move(may));
   } else {
     const Offset before = hwm();
     auto job = [log = log_, job = std::move(command->job)] { return job(*log); };
@@ -619,6 +644,7 @@ Task<void> Partition::run_command() {
     // The cache's recent records must be consecutive, and the job may have skipped offsets.
     if (view_->hwm != end_before) {
       cache_.clear();
+      stragglers_.reset();  // the skipped offsets may have stand-ins
       ages_.reset(view_->hwm, env_.clock.boot());
     }
     if (hwm() > before) committed_.notify_all();
@@ -675,7 +701,7 @@ Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(seglog::Retent
   if (outcome.segments > 0 && outcome.freed) {
     NARAD_LOG_DEBUG(env_.log, "settled segments freed", {"partition", to_string(name())},
                     {"bytes", outcome.bytes}, {"oldest", outcome.oldest});
-  } else if (outcome.segments > 0 && outcome.oldest <= oldest()) {
+  } else if (outcome.segments > 0 && outcome.oldest <= first_segment().base) {
     NARAD_LOG_INFO(env_.log, "expired segments removed", {"partition", to_string(name())},
                    {"segments", outcome.segments}, {"bytes", outcome.bytes},
                    {"oldest", outcome.oldest});
@@ -683,16 +709,12 @@ Task<Result<seglog::RetentionOutcome>> Partition::apply_retention(seglog::Retent
   co_return outcome;
 }
 
-Task<Result<void>> Partition::seal() {
-  return with_log("partition.seal", [](seglog::SegmentedLog& log) { return log.seal(); });
-}
-
-Task<Result<void>> Partition::skip_remote_records() {
-  const RemoteRange remote = remote_range().value_or(RemoteRange{});
-  if (replicated()) commit_up_to(remote.end);
-  return with_log("partition.skip", [remote](seglog::SegmentedLog& log) {
-    return log.skip_to(remote.end, remote.start);
-  });
+Task<Result<void>> Partition::seal(bool as_commit) {
+  auto command = std::make_shared<Command>(env_, Command::Kind::job);
+  command->name = "partition.seal";
+  command->as_commit = as_commit;
+  command->job = [](seglog::SegmentedLog& log) { return log.seal(); };
+  return run_in_turn(std::move(command));
 }
 
 // ---- statistics --------------------------------------------------------------------------------
@@ -701,7 +723,7 @@ PartitionStats Partition::stats() const {
   PartitionStats s = stats_;
   s.log = log_stats_;
   s.log.hwm = hwm();
-  s.log.oldest = oldest();
+  s.log.oldest = first_segment().base;
   s.open = log_->open_report();
   s.queued_bytes = queued_bytes_;
   s.cache_bytes = cache_.bytes();

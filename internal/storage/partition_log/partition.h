@@ -11,6 +11,9 @@
 // and synced as usual, and then waits until commit_up_to() says that the followers have it too. If
 // syncs are slow, the observer gets its frames before the sync, so that all replicas sync at once.
 //
+// A message below the first segment is a straggler: reads find it in a stand-in. The members for
+// that are in partition_stragglers.cpp.
+//
 // The caller of open() owns the shared_ptr, and must call close() and wait for it before releasing
 // the pointer. Callers of coroutine members hold a shared_ptr until the call returns. All members
 // must be called on the loop.
@@ -40,6 +43,22 @@
 #include "pkg/seglog/log.h"
 
 namespace narad {
+
+class StandInIndex;
+
+// Where the consecutive offsets of a log begin. It is no Offset, because a reader that takes it for
+// the oldest readable offset would drop the stragglers.
+struct FirstSegment {
+  Offset base{0};
+};
+
+// The offsets that bound a log's parts, at one moment.
+struct LogExtent {
+  Offset oldest{0};         // Partition::oldest()
+  FirstSegment first;       // Partition::first_segment()
+  Offset local{0};          // no record from here on is only in the object store
+  Offset settled_below{0};  // Partition::settled_below()
+};
 
 // Decides whether this node may commit to the partition at this moment, based on a move's freeze,
 // the lease and the Raft index. The move code provides the gate; without one, every commit may
@@ -108,6 +127,10 @@ struct PartitionOptions {
   DiskTimer timed;  // may be empty
   // Returns whether an active segment with a record from that time takes no more. May be empty.
   std::function<bool(UnixMillis active_since)> segment_is_old;
+  // Whether the feature level allows stand-ins. May be empty.
+  std::function<bool()> may_have_stragglers;
+  // Where it does, segments roll at this size if that is less than the knob's.
+  std::uint64_t segment_bytes_max = UINT64_MAX;
   ClockGuard* clock = nullptr;           // may be null; must outlive the partition's close()
   std::function<bool()> times_may_fall;  // by the feature level; required with `clock`
   bool replicated = false;
@@ -151,7 +174,7 @@ class Partition {
   Task<Result<CommitOutcome>> commit(CommitBatch batch);
 
   // Returns records from `from` up to the high watermark: at most max_records and about max_bytes
-  // of keys and payloads, but at least one record or lost range if any exists. An empty result with
+  // of keys and payloads, but at least one offset if any exists. An empty result with
   // next == from means that `from` is at or above the high watermark. Errors: gone (`from` is below
   // oldest()), unavailable (disk or object store failing, or closed).
   Task<Result<ReadBatch>> read(Offset from, std::size_t max_records, std::size_t max_bytes);
@@ -161,16 +184,23 @@ class Partition {
   // Extends the scan as far as the high watermark, if those records are in memory.
   void scan_cached(KeyScan& scan) const;
   // Scans some records on the local disk. It repairs nothing: damaged ones count as unread.
-  // REQUIRES: local_oldest() <= from < hwm(). Errors: those of the disk, and unavailable.
+  // Below the first local segment, it scans nothing. REQUIRES: from < hwm(). Errors: those of the
+  // disk, and unavailable.
   Task<Result<KeyScan>> scan(Offset from);
 
   Offset hwm() const { return std::min(view_->hwm, committed_below_); }
-  // Return the first offset that has not expired, and the first that this node has.
-  Offset oldest() const;
-  Offset local_oldest() const { return view_->oldest(); }
-  // Returns the offset below which records were freed because they were settled. It is never above
+  // Returns the lowest offset that may be readable, which is 0 unless knows_stragglers().
+  Offset oldest() const { return extent().oldest; }
+  // Return the first segment that has not expired, here or in the object store, and the first that
+  // this node has.
+  FirstSegment first_segment() const { return first_segment_in(remote_range()); }
+  FirstSegment first_local_segment() const { return {view_->oldest()}; }
+  // Returns the offset below which records are gone because they were settled. It is never above
   // oldest(), so no mark can keep a stored record from its consumers.
-  Offset settled_below() const { return std::min(view_->settled_below, oldest()); }
+  Offset settled_below() const { return extent().settled_below; }
+  // Returns the offset below which segments were freed. Stragglers lie below it too.
+  Offset freed_below() const;
+  LogExtent extent() const;
   // Succeeds if a read from this offset would not wait for the object store. Errors: those of
   // RemoteRecords::try_prefetch().
   Result<void> try_prefetch(Offset offset);
@@ -186,7 +216,35 @@ class Partition {
   // a replicated partition it also covers the frames that are not committed yet.
   seglog::LogViewPtr view() const { return view_; }
 
-  // Notified when the high watermark advances or the partition closes. Re-check your condition.
+  // ---- stragglers, only for an owner
+  // Whether stand_ins() has every stand-in from before the opening, or those of the objects after
+  // which the log is about to continue.
+  bool knows_stragglers() const { return knows_stragglers_in(remote_range()); }
+  // Begins to find them if necessary, and goes on until it has.
+  void find_stragglers();
+  // The same, but it waits. Errors: unavailable, with the reason for the delay.
+  Task<Result<void>> await_stragglers(Deadline deadline);
+  // Whether damage or a lost end of the log may have taken a stand-in. Reads then report the freed
+  // offsets without one as lost.
+  bool may_lack_stand_ins() const;
+  const StandInIndex& stand_ins();
+  // Returns the absent offsets from `from` on, ascending. Those below the first segment count only
+  // if `from` is 0, and they are known to be settled. REQUIRES: knows_stragglers().
+  std::vector<LostRecords> absent_from(Offset from);
+  // Makes the stragglers below `end` unreadable. REQUIRES (proof): they have expired.
+  void expire_stragglers(Offset end);
+  // Raises freed_below() until the log is closed. REQUIRES (proof): those segments were freed.
+  void note_freed(Offset end);
+  struct StandIns {
+    std::uint64_t records = 0, bytes = 0;
+  };
+  // Commits stand-ins for the first of these messages, up to about `bytes_max`. It leaves out those
+  // that cannot be read. REQUIRES: the offsets ascend, and are below hwm(). Errors: those of read()
+  // and commit(), and unavailable while earlier stand-ins are not committed or not known.
+  Task<Result<StandIns>> commit_stand_ins(std::vector<Offset> messages, std::size_t bytes_max);
+
+  // Notified when the high watermark advances, the stragglers become known, or the partition
+  // closes. Re-check your condition.
   Event& committed() { return committed_; }
 
   // Waits for the running commit, if any, and returns the view after it. If the gate is closed, no
@@ -207,7 +265,8 @@ class Partition {
   // Removes expired segments (see pkg/seglog/retention.h). Waits for a running commit.
   Task<Result<seglog::RetentionOutcome>> apply_retention(seglog::RetentionRule rule);
   // Seals the active segment, so that it can be uploaded. Only for an owner that accepts commits.
-  Task<Result<void>> seal();
+  // If `as_commit`, it fails when the gate would refuse a commit.
+  Task<Result<void>> seal(bool as_commit = false);
   // A log that has lost its end, or was created by a reset, may end before its records in the
   // object store do. It then refuses commits until this has made it continue after them, and has
   // removed its segments. Only for an owner that accepts commits. REQUIRES (proof): the store has
@@ -271,6 +330,7 @@ class Partition {
 
  private:
   struct Request;
+  struct Stragglers;
   struct Command;
   using CommandPtr = std::shared_ptr<Command>;
   // A group that is durable on this node. It is committed once hwm() has reached `end`.
@@ -310,7 +370,28 @@ class Partition {
   std::optional<Nanos> due() const;
   Task<void> maintain();
   void take_log_state();
+  Task<Result<CommitOutcome>> enqueue(CommitBatch batch, seglog::StandInTable stand_ins);
+  bool is_segment_full(std::size_t more_bytes) const;
+  FirstSegment first_segment_in(const std::optional<RemoteRange>& remote) const {
+    return {remote ? std::min(remote->start, hwm()) : view_->oldest()};
+  }
+  bool knows_stragglers_in(const std::optional<RemoteRange>& remote) const;
+  bool has_unread_stand_ins(FirstSegment first) const;
+  // Whether segments have expired since the freeing that left stragglers, and so have those.
+  bool has_outlived_stragglers(FirstSegment first) const;
+  Task<void> index_stand_ins();
+  // Brings the index up to date with the high watermark and the first segment.
+  void follow_stand_ins();
+  void note_written(const std::vector<seglog::StandInFrame>& frames);
+  // Returns the offset that a read of that one needs, or nullopt if it needs none.
+  std::optional<Offset> place_to_read(Offset offset) const;
+  Task<Result<ReadBatch>> read_any(Offset from, ReadLimits limits);
+  Task<Result<ReadBatch>> read_stragglers(Offset from, ReadLimits limits);
+  Task<void> pass_freed(ReadBatch& batch, Offset to);
+  // Like read(), but only from the first segment on.
+  Task<Result<ReadBatch>> read_place(Offset from, ReadLimits limits);
   Task<Result<ReadBatch>> read_disk(Offset from, ReadLimits limits);
+  std::optional<UnixMillis> straggler_committed(Offset offset) const;
   Task<Result<ReadBatch>> read_remote(Offset from, ReadLimits limits);
   ReadBatch keep_and_take(const std::shared_ptr<const ReadRun>& run, ReadLimits limits,
                           bool scattered = false);
@@ -363,6 +444,8 @@ class Partition {
   PartitionStats stats_;
   WriteRate rate_;
   RecordCache cache_;
+  std::shared_ptr<Stragglers> stragglers_;  // null until the log is known to have stand-ins
+  Offset noted_freed_{0};
   TaskGroup tasks_;
 };
 

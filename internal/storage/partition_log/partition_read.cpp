@@ -3,28 +3,24 @@
 #include <cerrno>
 #include <utility>
 
-#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/partition_log/errors.h"
 #include "internal/storage/partition_log/partition.h"
 #include "pkg/base/text.h"
 
 namespace narad {
 
-Offset Partition::oldest() const {
-  const std::optional<RemoteRange> remote = remote_range();
-  return remote ? std::min(remote->start, hwm()) : view_->oldest();
-}
-
 Error Partition::expired(Offset offset) const {
   return Error(Errc::gone,
                cat("offset ", offset, " of partition ", to_string(name()),
-                   offset < settled_below() ? " was settled and has been freed" : " has expired",
-                   "; the oldest is ", oldest()));
+                   offset < freed_below() ? " was settled and has been freed" : " has expired",
+                   "; the oldest is ", first_segment().base));
 }
 
 Result<void> Partition::try_prefetch(Offset offset) {
-  if (offset >= view_->oldest() || offset < oldest() || find(offset, {})) return ok();
-  return options_.remote->try_prefetch(offset);
+  if (offset >= view_->oldest()) return ok();
+  const std::optional<Offset> place = place_to_read(offset);
+  if (!place || *place >= view_->oldest() || find(*place, {.as_stored = true})) return ok();
+  return options_.remote->try_prefetch(*place);
 }
 
 Task<Result<void>> Partition::prefetch(Offset offset, Deadline deadline) {
@@ -41,7 +37,7 @@ std::optional<ReadBatch> Partition::find(Offset from, ReadLimits limits) {
     nothing.next = from;
     return nothing;
   }
-  if (from < oldest()) return std::nullopt;
+  if (from < first_segment().base) return std::nullopt;
   return cache_.find(from, limits);
 }
 
@@ -56,9 +52,28 @@ std::optional<ReadBatch> Partition::read_cached(Offset from, std::size_t max_rec
 
 Task<Result<ReadBatch>> Partition::read(Offset from, std::size_t max_records,
                                         std::size_t max_bytes) {
+  return read_any(from, {max_records, max_bytes});
+}
+
+// A segment can be freed during a read, which then needs a stand-in, or a newer one.
+Task<Result<ReadBatch>> Partition::read_any(Offset from, ReadLimits limits) {
   if (closing_) co_return closed_error();
-  if (auto found = read_cached(from, max_records, max_bytes)) co_return std::move(*found);
-  co_return co_await read_disk(from, ReadLimits{max_records, max_bytes});
+  last_used_ = env_.clock.mono();
+  if (auto found = find(from, limits)) {
+    ++stats_.reads_cached;
+    co_return std::move(*found);
+  }
+  if (from >= first_segment().base) {
+    Result<ReadBatch> read = co_await read_disk(from, limits);
+    if (read || from >= first_segment().base) co_return read;
+  }
+  co_return co_await read_stragglers(from, limits);
+}
+
+Task<Result<ReadBatch>> Partition::read_place(Offset from, ReadLimits limits) {
+  if (closing_) co_return closed_error();
+  if (auto found = find(from, limits)) co_return std::move(*found);
+  co_return co_await read_disk(from, limits);
 }
 
 namespace {
@@ -72,6 +87,7 @@ constexpr std::size_t kKeyScanBytes = 8u << 20;
 seglog::ReadRequest read_ahead_request(Offset from, const ReadLimits& limits) {
   seglog::ReadRequest request;
   request.from = from;
+  request.with_stand_ins = true;
   request.records_soft_max = std::max(limits.records_max, kReadAheadRecords);
   request.bytes_soft_max = std::max(limits.bytes_max, kReadAheadBytes);
   return request;
@@ -90,8 +106,7 @@ Result<DiskRead> read_run(Offset from, Offset hwm, const Read& read) {
   ReadRun& run = *out.run;
   auto sink = [&run, hwm](Offset offset, UnixMillis time, const seglog::RecordView& record) {
     if (offset >= hwm) return;
-    run.records.push_back({offset, first_commit_time(record.attributes, time),
-                           std::string(record.key), std::string(record.payload),
+    run.records.push_back({offset, time, std::string(record.key), std::string(record.payload),
                            MessageId::from_bytes(record.id), std::string(record.attributes)});
     run.bytes += sizeof(StoredRecord) + record.bytes();
   };
@@ -100,6 +115,9 @@ Result<DiskRead> read_run(Offset from, Offset hwm, const Read& read) {
   run.next = std::min(outcome.next, hwm);
   for (const seglog::LostRange& lost : outcome.lost) {
     if (lost.from < hwm) run.lost.push_back({lost.from, std::min(lost.to, hwm)});
+  }
+  for (const seglog::LostRange& own : outcome.stand_ins) {
+    if (own.from < hwm) run.stand_ins.push_back({own.from, std::min(own.to, hwm)});
   }
   out.position = outcome.position;
   out.index = std::move(outcome.index);
@@ -130,7 +148,7 @@ Task<Result<bool>> repair_offsets(Partition& log, seglog::LogViewPtr view,
     for (next = std::max(next, range.from); next < range.to;) {
       const seglog::SegmentInfo& segment = segment_of(*view, next);
       NARAD_CO_TRY(const bool repaired, co_await log.repair_segment(segment.base));
-      if (repaired || segment.base < log.local_oldest() ||
+      if (repaired || segment.base < log.first_local_segment().base ||
           segment_of(*log.view(), segment.base).generation != segment.generation)
         co_return true;
       next = segment.end;
@@ -156,6 +174,7 @@ std::vector<Offset> first_in_each_segment(const seglog::LogView& view,
 void end_at_first_loss(ReadRun& run) {
   run.next = run.lost.front().from;
   run.lost.clear();
+  std::erase_if(run.stand_ins, [&](const LostRecords& own) { return own.from >= run.next; });
   std::erase_if(run.records, [&](const StoredRecord& record) { return record.offset >= run.next; });
 }
 
@@ -171,7 +190,7 @@ struct Counted {
 Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
   const Counted counted(readers_);
   ++stats_.reads_disk;
-  while (from >= std::max(oldest(), view_->oldest())) {
+  while (from >= std::max(first_segment().base, view_->oldest())) {
     const seglog::LogViewPtr view = view_;
     seglog::ReadRequest request = read_ahead_request(from, limits);
     request.position = cache_.position_for(from);
@@ -222,13 +241,13 @@ Task<Result<ReadBatch>> Partition::read_disk(Offset from, ReadLimits limits) {
                    {"error", read.error()});
     co_return as_unavailable(read.error());
   }
-  if (from < oldest()) co_return expired(from);
+  if (from < first_segment().base) co_return expired(from);
   co_return co_await read_remote(from, limits);
 }
 
 Task<Result<ReadBatch>> Partition::read_remote(Offset from, ReadLimits limits) {
   auto fetched = co_await options_.remote->fetch(from);
-  if (!fetched) co_return from < oldest() ? expired(from) : fetched.error();
+  if (!fetched) co_return from < first_segment().base ? expired(from) : fetched.error();
   auto job = [frames = std::move(fetched).value(), request = read_ahead_request(from, limits),
               hwm = hwm()] {
     return read_run(request.from, hwm, [&](const seglog::RecordSink& sink) {
@@ -255,6 +274,7 @@ void Partition::scan_cached(KeyScan& scan) const {
 
 Task<Result<KeyScan>> Partition::scan(Offset from) {
   if (closing_) co_return closed_error();
+  if (from < view_->oldest()) co_return KeyScan(from);
   const Counted counted(readers_);
   const seglog::ReadRequest request{from, kKeyScanRecords, kKeyScanBytes, cache_.position_for(from),
                                     cache_.index_for(segment_of(*view_, from).base)};

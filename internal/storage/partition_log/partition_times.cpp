@@ -81,6 +81,7 @@ UnixMillis Partition::committed_at(const StoredRecord& record) const {
           latest, std::max(setback.convert(stored, latest), setback.convert(*accepted, latest)));
     }
   }
+  if (stragglers_) latest = std::min(latest, straggler_committed(record.offset).value_or(latest));
   return contradicts(latest) ? latest : stored;
 }
 

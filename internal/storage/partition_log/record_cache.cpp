@@ -20,7 +20,14 @@ class Taker {
     if (out_.records.empty()) return false;
     return out_.records.size() >= limits_.records_max || bytes_ + next_bytes > limits_.bytes_max;
   }
+  void pass_absent(Offset to) {
+    if (out_.absent.empty() || out_.absent.back().to != out_.next)
+      out_.absent.push_back({out_.next, to});
+    out_.absent.back().to = out_.next = to;
+  }
   void add(StoredRecord record) {
+    if (!limits_.as_stored)
+      record.commit_time = first_commit_time(record.attributes, record.commit_time);
     bytes_ += record.bytes();
     out_.next = record.offset.next();
     out_.records.push_back(std::move(record));
@@ -44,7 +51,15 @@ ReadBatch take_from(const ReadRun& run, Offset from, const ReadLimits& limits) {
                            [&](const LostRecords& l) { return l.to > from; });
   auto record = std::lower_bound(run.records.begin(), run.records.end(), from,
                                  [](const StoredRecord& r, Offset o) { return r.offset < o; });
+  auto stand_ins = limits.as_stored
+                       ? run.stand_ins.end()
+                       : std::ranges::upper_bound(run.stand_ins, from, {}, &LostRecords::to);
   while (out.next < run.next) {
+    if (stand_ins != run.stand_ins.end() && stand_ins->from <= out.next) {
+      record += static_cast<std::ptrdiff_t>(stand_ins->to.minus(out.next));
+      taker.pass_absent((stand_ins++)->to);
+      continue;
+    }
     if (lost != run.lost.end() && lost->from <= out.next) {
       out.lost.push_back({out.next, lost->to});
       out.next = lost->to;
@@ -64,7 +79,7 @@ RecordCache::RecordCache(std::shared_ptr<CacheBudget> budget, Limits limits)
 RecordCache::~RecordCache() { budget_->leave(*this); }
 
 std::size_t RecordCache::cost(const TailEntry& entry) {
-  return kEntryOverhead + entry.message->bytes();
+  return kEntryOverhead + (entry.message ? entry.message->bytes() : 0);
 }
 
 void RecordCache::append(Offset offset, UnixMillis commit_time, MessagePtr message) {
@@ -167,12 +182,16 @@ void RecordCache::scan_tail(KeyScan& scan, Offset end) const {
   if (tail_.empty() || scan.end() < tail_.front().offset || scan.end() > tail_.back().offset)
     return;
   const auto skip = static_cast<std::ptrdiff_t>(scan.end().minus(tail_.front().offset));
-  for (auto it = tail_.begin() + skip; it != tail_.end() && it->offset < end; ++it)
-    scan.add(it->offset, it->commit_time, it->message->key, it->message->attributes);
+  for (auto it = tail_.begin() + skip; it != tail_.end() && it->offset < end; ++it) {
+    if (it->message)
+      scan.add(it->offset, it->commit_time, it->message->key, it->message->attributes);
+    scan.extend_to(it->offset.next(), Tenant());
+  }
 }
 
 std::optional<ReadBatch> RecordCache::find(Offset from, const ReadLimits& limits) {
-  if (!tail_.empty() && from >= tail_.front().offset && from <= tail_.back().offset) {
+  if (!tail_.empty() && from >= tail_.front().offset && from <= tail_.back().offset &&
+      (!limits.as_stored || tail_[from.minus(tail_.front().offset)].message)) {
     return from_tail(from, limits);
   }
   for (auto it = runs_.begin(); it != runs_.end(); ++it) {
@@ -192,10 +211,15 @@ ReadBatch RecordCache::from_tail(Offset from, const ReadLimits& limits) const {
   Taker taker(out, limits);
   const auto skip = static_cast<std::ptrdiff_t>(from.minus(tail_.front().offset));
   for (auto it = tail_.begin() + skip; it != tail_.end(); ++it) {
+    if (!it->message) {
+      if (limits.as_stored) break;
+      taker.pass_absent(it->offset.next());
+      continue;
+    }
     const Message& m = *it->message;
     if (taker.full(m.bytes())) break;
-    taker.add(StoredRecord{it->offset, first_commit_time(m.attributes, it->commit_time), m.key,
-                           std::string(m.payload), m.id, m.attributes});
+    taker.add(StoredRecord{it->offset, it->commit_time, m.key, std::string(m.payload), m.id,
+                           m.attributes});
   }
   return out;
 }

@@ -28,21 +28,26 @@ struct ReadBatch {
   // Offsets whose bytes are damaged or missing. Every read that covers them reports them, and the
   // caller skips them.
   std::vector<LostRecords> lost;
-  Offset next{0};  // where to continue; each offset in [from, next) is in `records` or `lost`
+  // Offsets that hold no message: those of stand-ins, and freed ones that have no stand-in.
+  std::vector<LostRecords> absent;
+  Offset next{0};  // where to continue; each offset in [from, next) is in one of the three
 };
 
 struct ReadLimits {
   std::size_t records_max = 1;
   std::size_t bytes_max = 0;  // key and payload; the first record is returned whatever its size
+  // Returns stand-ins as records at their own offsets, and a carried record with its carry's time.
+  bool as_stored = false;
 };
 
-// A range of the log read from disk. Every offset in [from, next) is in `records` or `lost`.
+// A range of the log as it is stored. Every offset in [from, next) is in `records` or `lost`.
 struct ReadRun {
   Offset from{0};
   Offset next{0};
   std::vector<StoredRecord> records;
   std::vector<LostRecords> lost;
-  std::size_t bytes = 0;  // approximate memory use
+  std::vector<LostRecords> stand_ins;  // the offsets of those among `records`
+  std::size_t bytes = 0;               // approximate memory use
 };
 // Returns the part of `run` that starts at `from`, within `limits`.
 // REQUIRES: run.from <= from < run.next.
@@ -58,7 +63,7 @@ class RecordCache final : public CacheBudget::Client {
   RecordCache(std::shared_ptr<CacheBudget> budget, Limits limits);
   ~RecordCache() override;
 
-  // Adds a record to the tail. Offsets must be consecutive.
+  // Adds a record to the tail. Offsets must be consecutive. A stand-in has no message.
   void append(Offset offset, UnixMillis commit_time, MessagePtr message);
   // Charges the appended records to the budget and trims the tail. Call it once per group commit,
   // because it may evict.

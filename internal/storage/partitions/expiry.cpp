@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/core/model/disks/expiry.h"
+#include "internal/storage/partition_log/stand_in_index.h"
 #include "internal/storage/partitions/inherited_records.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
@@ -16,6 +17,8 @@ namespace {
 // The due times are wall-clock times, which can jump, and the clock's trust has no event.
 constexpr Nanos kExpiryTick = std::chrono::seconds(2);
 constexpr Nanos kEpochWait = std::chrono::seconds(1);
+// An opening waits this long for stragglers that may have expired.
+constexpr Nanos kStragglersWait = std::chrono::milliseconds(200);
 constexpr std::size_t kVisitsAtOnce = 8;
 // After a failure, or while the log waits for its owner.
 constexpr std::int64_t kLookAgainMs = 5'000;
@@ -43,6 +46,7 @@ std::vector<std::string> postdated_files(const std::string& directory, const seg
 struct Expiry::Ages {
   Offset expired_below{0};  // the end of the consecutive segments that have expired
   bool active_expired = false;
+  bool has_stragglers = false;         // the last freeing has left some
   UnixMillis next_written{0};          // of the first segment that has not expired, or the present
   std::vector<std::string> postdated;  // the paths of the segments that are dated in the future
 };
@@ -53,6 +57,7 @@ Task<void> Expiry::run(RetentionOptions options) {
     co_await sleep_for(env_, std::min(options.interval, kExpiryTick));
     if (options.metadata_is_stale() || !clock_.trusted()) continue;
     if (metastore_.view()->expiry_since == UnixMillis(0)) co_await start_in_cluster();
+    note_new_stragglers();
     const std::vector<Place> due = find_due(options.closed_interval > Nanos(0));
     for (std::size_t first = 0; first < due.size(); first += kVisitsAtOnce) {
       ConcurrentTasks visits(env_);
@@ -136,6 +141,7 @@ Task<Result<Expiry::Ages>> Expiry::read_ages(const Place& place, UnixMillis now,
     NARAD_TRY(const seglog::ClosedLog log, seglog::view_closed(fs, directory));
     Ages ages;
     ages.postdated = postdated_files(directory, log.view, latest);
+    ages.has_stragglers = log.view.stand_ins_end > Offset(0);
     if (retention_ms == 0) return ages;
     const auto has_expired = [&](seglog::SegmentTimes times) {
       ages.next_written = seglog::written_at(times, now);
@@ -182,8 +188,63 @@ Task<Result<void>> Expiry::redate(const Place& place, std::vector<std::string> p
   co_return ok();
 }
 
+void Expiry::note_new_stragglers() {
+  for (const auto& open : partitions_.open_now()) {
+    if (open->log->oldest() >= open->log->first_segment().base) continue;
+    const UnixMillis due = expire_stragglers(*open);
+    if (const auto next = next_.find(open->id); next != next_.end() && due < next->second.due) {
+      next->second.due = due;
+      earliest_ = std::min(earliest_, due);
+    }
+  }
+}
+
+UnixMillis Expiry::expire_stragglers(OpenPartition& open) {
+  const metastore::TopicRowPtr topic = metastore_.view()->topics.get(open.id.topic);
+  if (!topic || topic->topic.incarnation != open.incarnation || topic->topic.retention_ms == 0)
+    return kNeverDue;
+  const std::int64_t retention_ms = topic->topic.retention_ms;
+  const UnixMillis wall = env_.clock.wall_millis();
+  const std::optional<UnixMillis> now = clock_.expiry_time(retention_ms);
+  if (!now || !open.log->knows_stragglers()) return wall.plus(kLookAgainMs);
+  const StandInIndex& index = open.log->stand_ins();
+  const Offset first_segment = open.log->first_segment().base;
+  UnixMillis due = kNeverDue;
+  Offset end{0};
+  for (const auto* next = index.at_or_after(end); next != nullptr && next->first < first_segment;
+       next = index.at_or_after(end)) {
+    if (const UnixMillis at = after_retention(next->committed(), retention_ms); at > *now) {
+      due = at > wall ? at : wall.plus(kLookAgainMs);  // its time may be misdated
+      break;
+    }
+    end = next->first.next();
+  }
+  if (end == Offset(0)) return due;
+  // Proof: these messages have expired by the trusted clock.
+  open.delivery->expire_below(end);
+  open.log->expire_stragglers(end);
+  return due;
+}
+
+Task<Result<UnixMillis>> Expiry::visit_stragglers(Place place) {
+  if (place.row.owner_node != partitions_.data().identity().node_id ||
+      (place.retention_ms == 0 && place.delivered_ms == 0) ||
+      metastore_.view()->feature_level < kStragglersFeatureLevel)
+    co_return kNeverDue;
+  if (const auto open = partitions_.find_open(place.id)) co_return expire_stragglers(*open);
+  place.retention_ms = 0;  // no age is needed
+  NARAD_CO_TRY(const Ages ages, co_await read_ages(place, env_.clock.wall_millis()));
+  if (!ages.has_stragglers) co_return kNeverDue;
+  NARAD_CO_TRY(const Pin pin,
+               co_await partitions_.open(place.id, place.row.incarnation, OpenFor::read));
+  NARAD_CO_TRY(co_await pin->log->await_stragglers(Deadline::after(env_, kEpochWait)));
+  co_return expire_stragglers(*pin.shared());
+}
+
 Task<Result<UnixMillis>> Expiry::visit(Place place) {
+  const Result<UnixMillis> stragglers = co_await visit_stragglers(place);
   Result<UnixMillis> files = co_await expire_files(place);
+  if (files) files = stragglers ? std::min(files.value(), stragglers.value()) : stragglers;
   if (place.owns_window) {
     // The window of a record begins with its commit, which must not wait for the next request.
     const auto committed = co_await commit_inherited(env_, partitions_, place.id, place.row);
@@ -239,6 +300,9 @@ Task<Offset> Expiry::expired_below(std::shared_ptr<OpenPartition> opening, Assig
       metadata_is_stale_() || opening->delivery->stats().backlog() == 0 ||
       (known != next_.end() && known->second.due > env_.clock.wall_millis()))
     co_return Offset(0);
+  if (opening->log->view()->stand_ins_end > Offset(0) &&
+      co_await opening->log->await_stragglers(Deadline::after(env_, kStragglersWait)))
+    (void)expire_stragglers(*opening);
   const std::optional<UnixMillis> now = clock_.expiry_time(retention_ms);
   if (!now) co_return Offset(0);
   const Place place{opening->id, std::move(row), retention_ms};
@@ -287,6 +351,12 @@ Task<Result<UnixMillis>> Expiry::expire_files(Place place) {
   if (ages.expired_below == Offset(0)) co_return next;
 
   if (!may_expire_at(place, now)) co_return wall;
+  // Proof: stragglers are older than the first segment, whatever their own times say.
+  if (const auto open = partitions_.find_open(place.id);
+      open && ages.has_stragglers && open->incarnation == place.row.incarnation) {
+    open->delivery->expire_below(ages.expired_below);
+    open->log->expire_stragglers(ages.expired_below);
+  }
   const auto removed =
       co_await partitions_.retain_one(place.id, place.row, {now, place.retention_ms, true});
   const bool complete = removed && removed.value().oldest >= ages.expired_below;

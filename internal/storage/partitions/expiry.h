@@ -56,6 +56,12 @@ class Expiry {
   Task<Result<UnixMillis>> expire_files(Place place);
   // Settles the records that have expired, and whose files are kept for a window or for replay.
   Task<Result<UnixMillis>> end_deliveries(Place place);
+  // Settles the stragglers that have expired, and returns when the next one does.
+  Task<Result<UnixMillis>> visit_stragglers(Place place);
+  // The same for an open partition. It does not suspend.
+  UnixMillis expire_stragglers(OpenPartition& open);
+  // Stragglers are older than the segments from which the due times come.
+  void note_new_stragglers();
   // Leaves out the sealed segments that end at or below `from`. Pass `open` while it is opening.
   Task<Result<Ages>> read_ages(const Place& place, UnixMillis now, Offset from = Offset(0),
                                std::shared_ptr<OpenPartition> open = nullptr);

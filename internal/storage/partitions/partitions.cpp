@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/core/model/disks/data_missing.h"
+#include "internal/core/model/disks/disk_space.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/deduplication/deduplicator.h"
@@ -497,15 +498,19 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
                    {"topic", id.topic}, {"path", quarantined});
   }
 
-  auto acked = [&fs = env_.fs, directory, identity = row.incarnation.value()]() -> Result<Offset> {
+  auto from_disk = [&fs = env_.fs, directory, topic = datadir::topic_path(disk, id.topic),
+                    identity = row.incarnation.value()]() -> Result<PartitionOptions> {
     NARAD_TRY(const auto stored, delivery::read_stored_state(fs, directory, {identity}));
-    return stored.reach();
+    PartitionOptions options;
+    options.durable_below = stored.reach();
+    if (const auto space = fs.space(topic))
+      options.segment_bytes_max = segment_bytes_on(space.value().total);
+    return options;
   };
-  auto durable_below = co_await blocking(env_, "consumer state", std::move(acked));
-  if (!durable_below) co_return durable_below.error().with_context(to_string(id));
+  auto found = co_await blocking(env_, "consumer state", std::move(from_disk));
+  if (!found) co_return found.error().with_context(to_string(id));
 
-  PartitionOptions options;
-  options.durable_below = durable_below.value();
+  PartitionOptions options = std::move(found).value();
   options.dispatched = options_.dispatched;
   options.directory = directory;
   options.name = id;
@@ -522,6 +527,9 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   options.clock = options_.clock;
   options.times_may_fall = [this] {
     return metastore_.view()->feature_level >= kMachineFaultsFeatureLevel;
+  };
+  options.may_have_stragglers = [this] {
+    return metastore_.view()->feature_level >= kStragglersFeatureLevel;
   };
   if (options_.segment_is_old)
     options.segment_is_old = std::bind_front(options_.segment_is_old, id);
@@ -573,6 +581,7 @@ Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(
     co_return opened;
   }
 
+  opened->log->find_stragglers();
   opened->end_at_open = opened->log->view()->hwm;
   opened->opened_at = env_.clock.mono();
   delivery::DeliveryConfig config = delivery_config(*opened, row);

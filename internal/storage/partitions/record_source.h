@@ -15,8 +15,9 @@ class PartitionSource final : public delivery::RecordSource {
   PartitionSource(std::shared_ptr<Partition> log, ClockGuard* clock)
       : log_(std::move(log)), clock_(clock) {}
   delivery::LogBounds bounds() const override {
-    return {std::max(log_->oldest(), hidden_below_), log_->hwm(),
-            std::max(log_->local_oldest(), hidden_below_)};
+    const LogExtent log = log_->extent();
+    return {std::max(log.oldest, hidden_below_), log_->hwm(), std::max(log.local, hidden_below_),
+            log.first.base, log.settled_below};
   }
   // Makes records count as deleted before they are. REQUIRES (proof): they have expired.
   void hide_below(Offset end) { hidden_below_ = end; }
@@ -31,7 +32,7 @@ class PartitionSource final : public delivery::RecordSource {
   UnixMillis committed_at(const StoredRecord& record) const override {
     return log_->committed_at(record);
   }
-  Offset settled_below() const override { return log_->settled_below(); }
+  std::vector<delivery::OffsetRun> take_absent() override;
   bool clock_is_trusted() const override { return log_->clock_is_trusted(); }
   ClockSetback setback() override { return clock_ != nullptr ? clock_->setback() : ClockSetback(); }
   Event& committed() override { return log_->committed(); }
@@ -40,6 +41,7 @@ class PartitionSource final : public delivery::RecordSource {
   std::shared_ptr<Partition> log_;
   ClockGuard* clock_;
   Offset hidden_below_{0};
+  Offset absent_taken_{0};  // the high watermark at the last take_absent() that knew the stragglers
 };
 
 }  // namespace narad::storage

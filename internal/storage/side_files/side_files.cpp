@@ -38,6 +38,7 @@ std::optional<SideFile> side_file_named(std::string_view name) {
   if (fanout::is_cursor_file_name(name)) return SideFile{cursor, two_slot::kFileBytes};
   if (seglog::parse_log_file_name(name, seglog::kStartSuffix)) return SideFile{log_start};
   if (seglog::parse_log_file_name(name, seglog::kSettledSuffix)) return SideFile{settled_mark};
+  if (seglog::parse_log_file_name(name, seglog::kStandInsSuffix)) return SideFile{stand_ins_mark};
   if (seglog::parse_log_file_name(name, seglog::kUnreadableSuffix))
     return SideFile{unreadable_mark};
   return std::nullopt;

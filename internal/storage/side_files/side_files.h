@@ -11,6 +11,7 @@ enum class SideFileKind : std::uint8_t {
   high_watermark,
   log_start,
   settled_mark,
+  stand_ins_mark,
   unreadable_mark,
   copied,
   consumer_snapshot,

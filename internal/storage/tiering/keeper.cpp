@@ -145,12 +145,15 @@ Task<Result<void>> Keeper::skip_forward(Place place) {
   const std::optional<Place> now = context_.here(place.id);
   if (!now || !now->same_log(place) || now->row().freeze_armed || !pin->log->accepts_commits())
     co_return ok();
+  const Offset acked = place.remote().acked;
+  // The records before the log's start must not count as expired without an ack.
+  pin->log->note_freed(std::min(acked, place.remote().start));
   // Proof: the store has every record of the local log, which has taken no commit since.
   NARAD_CO_TRY(co_await pin->log->skip_remote_records());
   pin->end_at_open = pin->log->view()->hwm;
-  if (const Offset acked = place.remote().acked; acked != Offset(0)) {
-    // A purge would count the records before the log's start as expired without an ack.
-    (void)pin->delivery->adopt({std::min(acked, place.remote().start), {}}, {});
+  // Only a stored position lies beyond the start. A proof of freeing settles no straggler.
+  if (acked > place.remote().start) {
+    (void)pin->delivery->adopt({place.remote().start, {}}, {});
     (void)pin->delivery->purge(acked);
   }
   if (pin->role) pin->role->call_followers();

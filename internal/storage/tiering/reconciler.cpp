@@ -1,6 +1,7 @@
 #include "internal/storage/tiering/reconciler.h"
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 
 #include "internal/core/model/disks/store_errors.h"
@@ -85,7 +86,8 @@ class Comparison {
     RemoteLog remote = place_.remote();
     const RemoteSegment next = std::ranges::min(later_, {}, &RemoteSegment::base);
     const Offset first = next.base;
-    if (!remote.active()) remote = starting_at(remote, {}, std::min(first, log_->local_oldest()));
+    if (!remote.active())
+      remote = starting_at(remote, {}, std::min(first, log_->first_local_segment().base));
     if (first > remote.end) {
       if (is_freed_before(next)) {
         remote.acked = std::max(remote.acked, first);
@@ -127,14 +129,14 @@ class Comparison {
   }
 
   Task<Result<Digest>> own_digest(Offset offset) {
-    if (offset >= end_ || offset < std::max(log_->local_oldest(), log_->oldest())) {
+    if (offset >= end_ ||
+        offset < std::max(log_->first_local_segment().base, log_->first_segment().base)) {
       const RemoteSegment* object = (offset < place_.remote().end ? own_ : adopted_).find(offset);
       if (object == nullptr) co_return Digest();
       co_return co_await digest_in(*object, offset);
     }
-    NARAD_CO_TRY(const ReadBatch batch, co_await log_->read(offset, 1, 0));
-    if (batch.records.empty() || batch.records.front().offset != offset) co_return Digest();
-    // That read repairs damage, but gives a carried record the time of its first commit.
+    NARAD_CO_TRY(co_await log_->read(offset, 1, 0));
+    // That read repairs damage, but hides a stand-in, and changes the time of a carried record.
     auto job = [&fs = context_.env.fs, directory = directory_, view = log_->view(), offset] {
       return seglog::digest_on_disk(fs, directory, *view, offset);
     };
@@ -194,7 +196,8 @@ Task<Result<storage::Pin>> open_partition(Context& context, const Place& place) 
 
 // Takes the objects out of the remote log that were freed after a backup of the metadata. Returns
 // the partition as it is then.
-Task<Result<Place>> skip_freed(Context& context, Place place, Offset settled) {
+Task<Result<Place>> skip_freed(Context& context, Place place, Offset settled,
+                               std::function<void()> refuse_commits) {
   const RemoteLog before = place.remote();
   if (before.empty() || settled <= before.start) co_return place;
   NARAD_CO_TRY(const auto listed, co_await context.store.list_segments(place.prefix(), Offset(0)));
@@ -202,8 +205,11 @@ Task<Result<Place>> skip_freed(Context& context, Place place, Offset settled) {
   if (start == before.start) co_return place;
   NARAD_CO_TRY(co_await context.store.check_now());
   NARAD_CO_TRY(const storage::Pin pin, co_await open_partition(context, place));
-  // Proof: the store lacks these objects, and has the statement that their records were settled.
-  (void)pin->delivery->adopt({start, {}}, {});  // or they would count as expired without an ack
+  // The log must not take its stand-ins for all that there are, once these objects are skipped.
+  if (std::ranges::any_of(listed, [&](const auto& s) { return s.end > pin->log->view()->hwm; }))
+    refuse_commits();
+  // Proof: the store lacks these objects, and has the statement that their records were freed.
+  pin->log->note_freed(start);  // or they would count as expired without an ack
   NARAD_CO_TRY(
       co_await context.record(place, starting_at(before, chain_of(before, listed), start)));
   // Operator: The cluster was restored. The messages were settled after its backup, and are not
@@ -273,7 +279,9 @@ Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> pr
   NARAD_CO_TRY(const ClusterStore::Listed found,
                co_await context_.store.list_partition(place.prefix(), from.value()));
   const std::vector<RemoteSegment>& listed = found.segments;
-  NARAD_CO_TRY(place, co_await skip_freed(context_, place, settled_below(found.proofs)));
+  std::function<void()> refuse = [&] { decide(*progress, Appending::refused); };
+  NARAD_CO_TRY(
+      place, co_await skip_freed(context_, place, settled_below(found.proofs), std::move(refuse)));
   const std::vector<RemoteSegment> strays = strays_among(place.remote(), listed);
   if (strays.empty()) co_return ok();
   NARAD_CO_TRY(const storage::Pin pin, co_await open_partition(context_, place));
@@ -297,8 +305,8 @@ Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> pr
   }
   if (remote == before) co_return ok();
   if (!before.active() && remote.end == Offset(0))
-    remote = starting_at(remote, {}, pin->log->local_oldest());
-  if (remote.acked > before.acked) (void)pin->delivery->adopt({remote.acked, {}}, {});
+    remote = starting_at(remote, {}, pin->log->first_local_segment().base);
+  if (remote.acked > before.acked) pin->log->note_freed(remote.acked);
   NARAD_CO_TRY(co_await context_.record(*now, remote));
   if (!remote.empty() && remote.end > before.end) {
     // Operator: The node was restored, or has lost metadata. No offset is reused.

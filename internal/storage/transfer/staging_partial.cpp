@@ -34,6 +34,9 @@ Result<bool> Staging::survey_one(PartialCopy& copy) const {
   const auto next = copy.scanned ? segments_.upper_bound(*copy.scanned) : segments_.begin();
   if (next == segments_.end()) {
     add_gap(contents, contents.source_hwm);
+    if (!contents.missing.empty() && contents.missing.front().from < listing.stand_ins_end &&
+        listing.frontier < listing.settled_below)
+      contents.older_lost_below = listing.settled_below;
     return false;
   }
   const auto& [base, segment] = *next;

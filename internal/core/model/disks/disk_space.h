@@ -23,6 +23,18 @@ constexpr std::uint64_t kept_from_copies(std::uint64_t total_bytes,
   return total_bytes / 100 * (100 - std::min<std::uint64_t>(max_disk_percent, 100));
 }
 
+// Returns the size at which segments roll on a disk of this size. Freeing must be able to copy the
+// unsettled part of a segment into the space that is kept free.
+constexpr std::uint64_t segment_bytes_on(std::uint64_t total_bytes) {
+  return std::max<std::uint64_t>(total_bytes / 128, 64U << 10U);
+}
+
+// Returns the bytes that a commit of dead letters must leave free. The fault `full` begins at half
+// of them, and would take the partitions from the node that has to free their sources.
+constexpr std::uint64_t kept_from_dead_letters(std::uint64_t total_bytes) {
+  return std::min<std::uint64_t>(total_bytes / 50, 128U << 20U);
+}
+
 // A measurement of a disk.
 struct DiskRoom {
   std::uint64_t total = 0;

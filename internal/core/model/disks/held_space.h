@@ -14,11 +14,16 @@ struct HeldSpace {
     child,       // that has not copied the record at `offset`
     unreadable,  // a damaged record, which a repair may still restore
     delayed,     // messages that could not be carried
+    many,        // unsettled messages whose copies would gain too little
+    no_room,     // unsettled messages whose copies do not fit on the disks
+    window,      // the deduplication window
+    failure,     // the owner's last attempt has failed, for the reason in `detail`
   };
   By by = By::nothing;
   Offset offset{0};
   std::string child = {};
   std::uint64_t bytes = 0;  // an estimate of the settled messages that would go without it
+  std::string detail = {};
   friend bool operator==(const HeldSpace&, const HeldSpace&) = default;
 };
 

@@ -106,6 +106,7 @@ void describe_listing(Listing& m, json::Table& t) {
   t.optional_hex("opening", m.opening);
   t.optional("older_left_out", m.older_left_out);
   if (t.has("settled_below", m.settled_below != Offset(0))) t("settled_below", m.settled_below);
+  if (t.has("stand_ins_end", m.stand_ins_end != Offset(0))) t("stand_ins_end", m.stand_ins_end);
   if (t.has("unreadable", !m.unreadable.empty()))
     t.list("unreadable", m.unreadable, Listing::kUnreadableMarksMax);
   t.optional_objects("epochs", m.epochs, describe_epoch);

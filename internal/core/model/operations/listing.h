@@ -84,6 +84,7 @@ struct Listing {
   // Older segments did not fit in this response and must be requested separately.
   bool older_left_out = false;
   Offset settled_below{0};  // seglog::LogView::settled_below
+  Offset stand_ins_end{0};  // seglog::LogView::stand_ins_end
   // The offsets of the first kUnreadableMarksMax files with seglog::kUnreadableSuffix.
   std::vector<std::uint64_t> unreadable = {};
   static constexpr std::size_t kUnreadableMarksMax = 100;
@@ -113,6 +114,7 @@ struct CopyContents {
   Offset acked_below{0};      // the source's consumer position in its last listing
   std::uint64_t missing_records = 0;
   std::vector<OffsetRange> missing = {};  // ascending; only the first kMissingRangesMax
+  Offset older_lost_below{0};  // unsettled records below it may have their stand-ins there; or 0
   friend bool operator==(const CopyContents&, const CopyContents&) = default;
 };
 

@@ -2,6 +2,7 @@
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/operations/interface/replica_verdicts.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
@@ -27,6 +28,7 @@ std::string promotion_body(const TopicPartition& partition, const wire::Promotio
       .member("source_high_watermark", p.copy.source_hwm)
       .member("acked_below", p.copy.acked_below)
       .member("missing_records", p.copy.missing_records);
+  if (p.copy.older_lost_below > Offset(0)) w.member("older_lost_below", p.copy.older_lost_below);
   w.key("missing").begin_array();
   for (const OffsetRange& range : p.copy.missing) {
     w.begin_object().member("first_offset", range.from).member("end_offset", range.to).end_object();
@@ -36,7 +38,8 @@ std::string promotion_body(const TopicPartition& partition, const wire::Promotio
 }
 
 std::string loss_summary(const wire::Promotion& p) {
-  return cat("records kept: ", p.copy.records, "; known to be missing: ", p.copy.missing_records);
+  return cat("records kept: ", p.copy.records, "; known to be missing: ", p.copy.missing_records,
+             operations::and_older_messages(p.copy.older_lost_below));
 }
 
 http::Response refuse_promotion(const wire::Promotion& p, std::string rule, std::string detail) {

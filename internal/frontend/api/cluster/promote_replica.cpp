@@ -38,6 +38,8 @@ std::string replica_promotion_body(const metastore::State& state, const TopicPar
     w.member("lost_at_least", verdict.lost_at_least).key("unchecked").begin_array();
     for (const std::string& node : verdict.unchecked) w.value(node);
     w.end_array();
+    if (verdict.older_lost_below > Offset(0))
+      w.member("older_lost_below", verdict.older_lost_below);
   } else {
     w.member("rule", verdict.rule).member("detail", verdict.detail);
   }
@@ -79,13 +81,19 @@ Task<http::Response> promote_replica(Context& context, http::Request request) {
   operations::Replicas* replicas = context.options.replicas;
   operations::ReplicaSurvey survey;
   if (replicas != nullptr && row->replicated()) survey = co_await replicas->survey(id, *row);
-  const operations::PromotionVerdict verdict = operations::judge_promotion(*row, survey, query.to);
+  operations::PromotionVerdict verdict = operations::judge_promotion(*row, survey, query.to);
+  // A replica of a tiered log removes segments as the metastore says, without its owner's marks.
+  if (verdict.lost_at_least > 0 || !verdict.unchecked.empty()) {
+    verdict.older_lost_below = std::max(
+        verdict.older_lost_below, operations::stragglers_outside_store(*view, id, row->remote));
+  }
   if (!query.dry_run) {
     if (replicas == nullptr || !verdict.allowed()) {
       co_return refuse_promotion(verdict.rule, verdict.detail);
     }
-    call.target += cat(" from ", row->owner_node, " to ", verdict.to,
-                       ", giving up any messages from offset ", verdict.end);
+    call.target +=
+        cat(" from ", row->owner_node, " to ", verdict.to, ", giving up any messages from offset ",
+            verdict.end, operations::and_older_messages(verdict.older_lost_below));
     metastore::PromoteReplica entry{id.topic, row->incarnation, id.partition, row->changed_at,
                                     verdict.to};
     const Result<> done = co_await replicas->promote(std::move(entry));

@@ -7,6 +7,7 @@
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/topics/topic_json.h"
+#include "internal/operations/interface/replica_verdicts.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
@@ -29,6 +30,11 @@ void write_replicas(json::Writer& w, const metastore::State& state, const Partit
   if (any) w.end_array();
 }
 
+Offset older_lost_below(const metastore::State& state, const PartitionReset& r) {
+  return r.from_store ? operations::stragglers_outside_store(state, r.partition, r.remote)
+                      : Offset(0);
+}
+
 void write_reset(json::Writer& w, const metastore::State& state, const PartitionReset& r) {
   w.begin_object().member("topic", r.partition.topic).member("partition", r.partition.partition);
   w.member("owner", r.owner).member("owner_disk", r.owner_disk);
@@ -45,6 +51,8 @@ void write_reset(json::Writer& w, const metastore::State& state, const Partition
     w.member("start_offset", r.remote.start).member("end_offset", r.remote.end);
     w.member("segments", r.remote.segments).member("bytes", r.remote.bytes);
     w.member("kept", r.from_store).end_object();
+    if (const Offset below = older_lost_below(state, r); below > Offset(0))
+      w.member("older_lost_below", below);
   }
   write_replicas(w, state, r);
   w.key("copies").begin_array();
@@ -82,14 +90,15 @@ http::Response refuse_resets(const std::vector<PartitionReset>& resets) {
 }
 
 // Returns the text that the audit log adds to the request's subject.
-std::string given_up(const std::vector<PartitionReset>& resets) {
+std::string given_up(const metastore::State& state, const std::vector<PartitionReset>& resets) {
   constexpr std::size_t kNamedMax = 20;
   std::string text;
   std::size_t count = 0;
   for (const PartitionReset& r : resets) {
     if (!r.done() || ++count > kNamedMax) continue;
     text += cat(count == 1 ? ", giving up the messages of " : ", ", to_string(r.partition), " (",
-                r.owner, " to ", r.to, r.from_store ? ", except those in the object store)" : ")");
+                r.owner, " to ", r.to, r.from_store ? ", except those in the object store)" : ")",
+                operations::and_older_messages(older_lost_below(state, r)));
   }
   if (count > kNamedMax) text += cat(" and ", count - kNamedMax, " more");
   return text;
@@ -116,7 +125,7 @@ Task<http::Response> reset(Context& context, const http::Request& request, Reset
   params.user = security::name_of(call.caller);
   const auto resets = co_await context.admin.reset_partitions(std::move(params));
   if (!resets) co_return fail_operation(context, call, "reset partition", resets.error());
-  call.target += given_up(resets.value());
+  call.target += given_up(*context.broker.view(), resets.value());
   if (!dry_run && !std::ranges::all_of(resets.value(), &PartitionReset::allowed)) {
     co_return refuse_resets(resets.value());
   }

@@ -24,6 +24,8 @@ void add_consumer_state(const transfer::Staging& staging, UnixMillis now, Offset
   files.push_back({delivery::kSnapshotFileName, delivery::encode_snapshot(id, copied.positions)});
   if (const Offset settled = std::min(listing.settled_below, hwm); settled > Offset(0))
     files.push_back({seglog::log_file_name(settled, seglog::kSettledSuffix), {}});
+  if (listing.stand_ins_end > Offset(0))
+    files.push_back({seglog::log_file_name(listing.stand_ins_end, seglog::kStandInsSuffix), {}});
   for (const std::uint64_t offset : listing.unreadable)
     files.push_back({seglog::log_file_name(Offset(offset), seglog::kUnreadableSuffix), {}});
   // Counts that do not verify are left out. Delays continue on this node's clock.
@@ -114,6 +116,7 @@ Result<void> end_finish(transfer::Staging& staging, const std::vector<Result<voi
   return staging.end_finish(synced, [](std::string_view name) {
     return fanout::is_cursor_file_name(name) ||
            seglog::parse_log_file_name(name, seglog::kSettledSuffix).has_value() ||
+           seglog::parse_log_file_name(name, seglog::kStandInsSuffix).has_value() ||
            seglog::parse_log_file_name(name, seglog::kUnreadableSuffix).has_value();
   });
 }

@@ -56,12 +56,13 @@ Task<Result<wire::Promotion>> Worker::promote_as_it_is(wire::PromoteRequest requ
   acceptance_ = {{plan.dead_mark, promotion_reason(plan, request)}, plan.copy.records};
   machine_.on_loss_accepted(now());
   wake_.notify_all();
-  // Operator: New records start at `next_offset`. If the source returns, salvage its quarantined
-  // copy.
+  // Operator: New records start at `next_offset`. Unsettled records below `older_lost_below` may be
+  // lost too. If the source returns, salvage its quarantined copy.
   NARAD_LOG_WARN(env_.log, "move: an operator accepted the loss of records; promoting the copy",
                  {"partition", to_string(key_.partition)}, {"move", key_.move_id},
                  {"by", request.by}, {"next_offset", plan.copy.end},
-                 {"missing_records", plan.copy.missing_records});
+                 {"missing_records", plan.copy.missing_records},
+                 {"older_lost_below", plan.copy.older_lost_below});
   co_return co_await await_promotion(std::move(plan), until);
 }
 

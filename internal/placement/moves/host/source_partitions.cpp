@@ -75,6 +75,10 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   if (quiesced) {
     NARAD_CO_TRY(co_await pin->log->quiesced_view());
   }
+  // Whoever judges an old copy must know whether this log still has its unsettled messages.
+  if (move.move_id == RaftIndex(0) && pin->log->view()->stand_ins_end > Offset(0)) {
+    NARAD_CO_TRY(co_await pin->log->await_stragglers(Deadline::after(env_, kStoreWaitMax)));
+  }
   const auto now = metastore_.view();
   listing.links = fanout::links_of(*now, move.partition.topic);
   const seglog::LogViewPtr earlier = pin->log->view();
@@ -105,7 +109,12 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   const delivery::ConsumerPositions positions = pin->delivery->positions();
   const seglog::LogViewPtr log = pin->log->view();
   listing.hwm = log->hwm;
-  listing.settled_below = pin->log->settled_below();
+  listing.settled_below = std::min(log->settled_below, pin->log->first_segment().base);
+  listing.stand_ins_end = log->stand_ins_end;
+  const bool may_lack_stragglers = pin->log->may_lack_stand_ins() ||
+                                   (log->stand_ins_end > Offset(0) && !listing.unreadable.empty());
+  if (move.move_id == RaftIndex(0) && may_lack_stragglers)
+    listing.unexplained_below = log->oldest();
   if (move.move_id == RaftIndex(0) && !log->may_lack_markers)
     listing.epochs = transfer::epochs_of(*log->markers);
   listing.opening = std::max<std::uint64_t>(first_opening_ + pin->opening, 1);
@@ -119,7 +128,7 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   if (move.move_id != RaftIndex(0)) {
     listing.cursors = fanout::with_anchors(std::move(listing.cursors), found.records,
                                            fanout::partition_links(*now, move.partition),
-                                           move.incarnation, log->oldest(), log->hwm);
+                                           move.incarnation, pin->log->oldest(), log->hwm);
     if (frozen) pin->delivery->stored_leases().seal();
     if (now->feature_level >= kClientsFeatureLevel) {
       set_deliveries(listing, *pin->delivery, frozen, env_.clock.wall_millis());

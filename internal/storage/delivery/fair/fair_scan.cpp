@@ -147,6 +147,7 @@ Task<Result<KeyScan>> FairSelector::read_tenants(Offset from, std::uint32_t reco
   KeyScan scan(from);
   if (scans != scans_) co_return scan;
   if (!batch.lost.empty()) state_.skip_lost({}, batch.lost);
+  state_.skip_absent(batch.absent);
   for (const StoredRecord& record : batch.records) {
     state_.note_due_time(record);
     scan.extend_to(record.offset, Tenant());

@@ -132,6 +132,7 @@ Task<Result<void>> KeySelector::scan() {
     for (const auto& [lease, expiry] : state_.table.consumer_leases()) held.push_back(lease);
     state_.skip_lost(held, batch.value().lost);
   }
+  state_.skip_absent(batch.value().absent);
   state_.follow_changes();
   if (keys_.queued() == 0) record_bytes_max_ = 0;
   for (const StoredRecord& record : batch.value().records) {

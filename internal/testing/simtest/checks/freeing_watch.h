@@ -15,7 +15,7 @@ namespace narad::simtest::swarm {
 class FreeingWatch {
  public:
   // `newest` is the newest state that any node has applied.
-  void look(node::Node& node, const metastore::State& newest, Time now);
+  void look(node::Node& node, const sim::SimFs& disk, const metastore::State& newest, Time now);
   // Call it just before the node frees the records below `below`.
   void before_freeing(node::Node& node, const sim::SimFs& disk, const TopicPartition& id,
                       Offset below, Time now);
@@ -27,8 +27,15 @@ class FreeingWatch {
  private:
   struct Log {
     Offset gone_below{0};
-    Offset local_from{0};  // at its owner, when that was last seen
+    // The messages whose stand-ins any replica has shown, with the own offset of the newest. The
+    // watch reads them from the files, so that it does not rely on the chain or the index.
+    std::map<Offset, Offset> stand_ins;
+    std::map<std::string, Offset> read_to;  // by node
+    Offset local_from{0};                   // at its owner, when that was last seen
   };
+
+  void note_stand_ins(const std::string& node, const sim::SimFs& disk,
+                      const storage::OpenPartition& open);
 
   std::map<std::pair<Incarnation, PartitionId>, Log> logs_;
   std::map<std::string, std::vector<Removal>> removals_;

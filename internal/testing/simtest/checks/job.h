@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -76,6 +77,8 @@ struct Removal {
   std::int64_t local_from = 0;  // the earlier offsets were only in the store
   // The ids of the messages whose objects go although their carried copies have yet to be uploaded.
   std::vector<std::string> unsafe_copies = {};
+  std::set<std::int64_t> unsafe_stand_ins = {};  // the same for stand-ins, by offset
+  std::set<std::int64_t> stragglers = {};        // the earlier offsets whose stand-ins it has
 };
 
 // A time at which a fault can excuse a broken promise.

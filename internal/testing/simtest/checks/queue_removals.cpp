@@ -40,9 +40,15 @@ void Queue::removed(const Removal& removal) {
     if (!job->place || job->place->partition != removal.end.partition) continue;
     if (job->ending == Ending::none && !job->may_vanish && !has_had_size_limit_ &&
         !lacked_space(judge_, removal.at) &&
-        std::ranges::count(removal.unsafe_copies, job->content.id) > 0)
+        (std::ranges::count(removal.unsafe_copies, job->content.id) > 0 ||
+         removal.unsafe_stand_ins.contains(job->place->offset)))
       broken(kKeptForItsTime, *job, "its object goes before its copy is uploaded");
-    if (job->place->offset >= removal.end.offset || std::exchange(job->is_removed, true)) continue;
+    if (job->place->offset >= removal.end.offset) continue;
+    if (removal.stragglers.contains(job->place->offset)) {
+      judge_.reach.hit("seen: a straggler");
+      continue;
+    }
+    if (std::exchange(job->is_removed, true)) continue;
     const Time age = removal.at - job->born;
     if (age + kAgeError < kept_for(*job, removal))
       broken(kKeptForItsTime, *job, cat("its record is gone at ", show(removal.at)));

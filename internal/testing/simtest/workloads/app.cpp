@@ -605,7 +605,8 @@ Task<void> App::read_log(LogName name, Partition& log) {
   Oracle& oracle = world_.oracle_;
   Offset oldest = log.oldest();
   const Offset hwm = log.hwm();
-  if (oldest < log.local_oldest()) world_.reach_.hit("tiering: read back from the store");
+  if (oldest < log.first_local_segment().base)
+    world_.reach_.hit("tiering: read back from the store");
   std::vector<StoredRecord> records;
   for (Offset at = oldest; at < hwm;) {
     auto part = co_await log.read(at, 100, 1 << 20);

@@ -90,7 +90,7 @@ std::span<const Preset> presets() {
        {"set:keep_acked_ms", "set:local_retention_ms", "use:reminders", "use:child",
         "use:late_child", "use:delay_child", "do:flow", "do:reschedule", "do:replay", "do:move",
         "fill_disk", "cut_power"},
-       {"seen: a carried message", "seen: a freed record", "seen: a freed object",
+       {"seen: a straggler", "seen: a freed record", "seen: a freed object",
         "seen: a record freed for space"}},
       {"clocks",
        {"do:retention", "do:idle", "use:delays", "use:child", "use:delay_child", "use:nack",

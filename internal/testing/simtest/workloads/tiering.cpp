@@ -138,7 +138,7 @@ bool World::await_store() {
                const auto open = topic.tiered() && row.used ? open_at_owner(log) : nullptr;
                if (open && !open->log->view()->sealed->empty())
                  why = cat(to_string(log.partition), " keeps the segment at offset ",
-                           open->log->local_oldest(), " on its owner");
+                           open->log->first_local_segment().base, " on its owner");
              });
     return why.empty();
   };

@@ -242,7 +242,9 @@ void Cluster::observe() {
   if (sim.now() < watched_at_ + 500ms) return;
   watched_at_ = sim.now();
   for (const int node : joined()) {
-    if (is_ready(node)) freeing.look(machine(node).component<Process>().node, *newest_, sim.now());
+    if (is_ready(node))
+      freeing.look(machine(node).component<Process>().node, machine(node).disk(), *newest_,
+                   sim.now());
   }
 }
 
