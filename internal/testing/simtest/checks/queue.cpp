@@ -232,7 +232,7 @@ Job& Queue::store(const Content& content, Span due, std::vector<Moment> origin, 
          .born = origin.front().span.from,
          .arrives = judge_.now(),
          .due = due,
-         .may_be_carried = due.to > judge_.now() + 50s,
+         .may_be_carried = judge_.carries && due.to > judge_.now() + 50s,
          .is_copied = child_ != nullptr,
          .may_vanish = settings_.fanout_only && child_ != nullptr,
          .moments = std::move(origin),
@@ -266,7 +266,7 @@ void Queue::end_lease(Job& job, Span due) {
   if (job.lease) job.old_lease = std::exchange(job.lease, std::nullopt);
   job.due = due;
   job.due_is_delay = false;
-  job.may_be_carried |= due.to > judge_.now() + 50s;
+  job.may_be_carried |= judge_.carries && due.to > judge_.now() + 50s;
 }
 
 // A failure behind another message of its key need not count.

@@ -89,6 +89,7 @@ Cluster::Cluster(const sim::Plan& run_plan, Defect defect, bool echo_log)
   sim::Rng sqlite_random = sim.stream("sqlite");
   sqlite::reseed_randomness(sqlite_random);
   bucket.lifecycle = "";
+  judge.carries = plan.option("old_members", 0) > 0;
   clients_.log().set_echo(echo_log);
   objstore::sim::serve_on(store_, bucket);
   clients_.boot([](Env& env) { return std::make_shared<TaskGroup>(env); });
