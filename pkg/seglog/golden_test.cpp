@@ -107,6 +107,17 @@ TEST(GoldenFiles, ReplicatedLog_IsWrittenTheSameAndReadWhole) {
   EXPECT_EQ(log->view()->markers->back().epoch, RaftIndex(9));
 }
 
+TEST(GoldenFiles, StandIns_AreWrittenTheSame) {
+  auto fs = new_disk();
+  auto log = SegmentedLog::open(*fs, options()).value();
+  ASSERT_TRUE(append(*log, recs(0x0101, 1, 3), kGoldenTime));
+  ASSERT_TRUE(append_stand_ins(*log, {0}));
+  ASSERT_TRUE(log->seal());
+  ASSERT_TRUE(append_stand_ins(*log, {1, 2}));
+  ASSERT_TRUE(log->close());
+  expect_golden("segment-stand-ins.v1.log", *fs->seen_bytes(file_path(Offset(4))));
+}
+
 // What zstd writes may differ between its versions; what it wrote once must be read for ever.
 TEST(GoldenFiles, CompressedSegment_IsReadWhole) {
   if (std::getenv("NARAD_WRITE_GOLDEN") != nullptr) {

@@ -76,6 +76,22 @@ inline Result<AppendOutcome> append(SegmentedLog& log, const std::vector<Rec>& r
   return outcomes.front();
 }
 
+// Publishes stand-ins for these offsets. Each original was committed 1000 ms after its offset.
+inline Result<void> append_stand_ins(SegmentedLog& log, const std::vector<std::uint64_t>& offsets) {
+  std::vector<Rec> records;
+  StandInTable table;
+  for (const std::uint64_t offset : offsets) {
+    records.push_back(rec(0, offset, 100));
+    table.originals.push_back(
+        {Offset(offset), UnixMillis(1000 + static_cast<std::int64_t>(offset)), 0, 100});
+  }
+  std::vector<AppendBatch> batches{batch_of(records)};
+  batches.front().stand_ins = std::move(table);
+  NARAD_TRY(log.stage(batches, UnixMillis(1'700'000'000'000)));
+  log.publish();
+  return ok();
+}
+
 struct Content {
   std::map<std::uint64_t, std::pair<std::string, std::string>> records;  // by offset
   std::vector<LostRange> lost;

@@ -1,6 +1,6 @@
-// Carries that the followers cannot store, and the search for carried copies. With three nodes,
-// node 2 owns the partition.
-#include "internal/testing/nodetest/queue_for_test.h"
+// Carries, which a cluster makes at feature level 13, and the search for carried copies. With three
+// nodes, node 2 owns the partition.
+#include "internal/testing/nodetest/freeing_for_test.h"
 
 namespace narad::node {
 namespace {
@@ -9,10 +9,192 @@ using namespace std::chrono_literals;
 using ::testing::ElementsAre;
 using ::testing::IsEmpty;
 
+TEST_F(Freeing, CarriedReminder_IsFoundAtItsOldOffsetAndKeepsANewDueTime) {
+  begin_carrying(1);
+  const MessageId moved = accept(parent, 1, delayed_by(1h))->id;
+  const MessageId deleted = accept(parent, 1, delayed_by(1h))->id;
+  finish_jobs(2);
+  c.sim.run_for(40s);
+  ASSERT_GT(files(1).oldest(), Offset(1));
+  ASSERT_TRUE(change(moved, Offset(0), 2h));
+  ASSERT_TRUE(change(deleted, Offset(1), std::nullopt));
+  finish_jobs(2);
+  c.sim.run_for(40s);
+  restart(1, false);
+  const messages::PeekedMessages left = peek(parent);
+  ASSERT_EQ(left.messages.size(), 1U);
+  EXPECT_EQ(left.messages[0].second.record.id, moved);
+  EXPECT_GT(left.messages[0].second.wait_ms, 7'000'000U);
+}
+
+TEST_F(Freeing, ReminderThatIsCarriedAndNotYetFreed_IsFoundAtItsOldOffset) {
+  begin_carrying(1);
+  const MessageId id = accept(parent, 1, delayed_by(1h))->id;
+  set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+  finish_jobs(2);
+  c.machine(1).blocking().latency_min = 100ms;
+  metastore::TopicPatch patch;
+  patch.keep_acked = kKeepAckedNone;
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+  const auto open = c.running(1).node.partitions().find_open({"orders", PartitionId(0)});
+  wait_until([&] { return open->delivery->stats().frontier > Offset(0); });
+  ASSERT_EQ(open->log->oldest(), Offset(0));
+  EXPECT_TRUE(change(id, Offset(0), std::nullopt));
+  EXPECT_THAT(peek(parent).messages, IsEmpty());
+}
+
+TEST_F(Freeing, CrashDuringACarry_DeleteAtEitherOffsetTakesBothRecords) {
+  begin_carrying(1, 3'600'000);
+  for (const std::size_t named : {0U, 1U}) {
+    SCOPED_TRACE(named);
+    const MessageId id = accept(parent, 1, delayed_by(1h))->id;
+    ASSERT_NO_FATAL_FAILURE(crash_during_a_carry());
+    ASSERT_TRUE(change(id, peek(parent).messages.at(named).second.record.offset, std::nullopt));
+    ASSERT_THAT(peek(parent).messages, IsEmpty());
+  }
+}
+
+// Its record has no delay.
+TEST_F(Freeing, CrashDuringACarry_RescheduleOfAPostponedJobTakesBothRecords) {
+  begin_carrying(1, 3'600'000);
+  const MessageId id = accept(parent, 1)->id;
+  ASSERT_TRUE(change(id, std::nullopt, 5min));
+  ASSERT_NO_FATAL_FAILURE(crash_during_a_carry());
+  c.sim.run_for(6min);
+  ASSERT_TRUE(change(id, Offset(0), 1h));
+  EXPECT_THAT(take(parent), IsEmpty());
+}
+
+// The request begins at every moment of a carry that a slow disk draws out.
+TEST_F(Freeing, DeleteOrPurgeThatRacesWithACarry_Holds) {
+  begin_carrying(1);
+  for (int step = 0; step < 24; ++step) {
+    SCOPED_TRACE(step);
+    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+    const MessageId id = accept(parent, 1, delayed_by(24h))->id;
+    finish_jobs(2);
+    c.machine(1).blocking().latency_min = 100ms;
+    metastore::TopicPatch patch;
+    patch.keep_acked = kKeepAckedNone;
+    ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+    c.sim.run_for(step / 2 * 150ms);
+    if (step % 2 == 0) {
+      ASSERT_TRUE(change(id, std::nullopt, std::nullopt));
+    } else {
+      ASSERT_TRUE(c.on(1, queues().purge(row_of(parent), {})));
+    }
+    c.machine(1).blocking().latency_min = 0ms;
+    c.sim.run_for(5s);
+    ASSERT_THAT(peek(parent).messages, IsEmpty());
+  }
+}
+
+TEST_F(Freeing, ReminderThatWasDueSoon_IsCarriedOnceItIsRescheduled) {
+  begin_carrying(1);
+  const MessageId id = accept(parent, 1, delayed_by(50s))->id;
+  finish_jobs(3);
+  c.sim.run_for(5s);
+  ASSERT_EQ(files(1).oldest(), Offset(0));
+  ASSERT_TRUE(change(id, std::nullopt, 24h));
+  c.sim.run_for(5s);
+  EXPECT_GT(files(1).oldest(), Offset(0));
+}
+
+class CarriedJob : public Freeing {
+ protected:
+  // Takes the only ready job, snoozes it, and lets it be carried and its record be freed.
+  api::LeasedMessage snooze_and_carry() {
+    const api::LeasedMessage job = take(parent).at(0);
+    EXPECT_TRUE(settle(parent, job, {SettleMode::release, 10min}));
+    finish_jobs(2);
+    c.sim.run_for(40s);
+    EXPECT_GT(files(1).oldest(), job.handle.offset);
+    return job;
+  }
+  Result<void> ack_late(const api::LeasedMessage& job) {
+    Settlement late;
+    late.late = true;
+    return settle(parent, job, late);
+  }
+};
+
+TEST_F(CarriedJob, LateAck_FinishesItAfterARestartAndOnlyWithItsOwnHandle) {
+  begin_carrying(1);
+  for (const bool has_id : {true, false}) {
+    has_id ? void(accept(parent, 1)) : void(produce(1));
+    c.sim.run_for(1s);
+    const api::LeasedMessage job = snooze_and_carry();
+    restart(1, true);
+    api::LeasedMessage other = job;
+    other.handle.nonce ^= std::uint64_t{1} << 40U;
+    EXPECT_EQ(ack_late(other).error().code(), Errc::gone);
+    EXPECT_TRUE(ack_late(job));
+    EXPECT_THAT(peek(parent).messages, IsEmpty());
+  }
+}
+
+TEST_F(CarriedJob, LateAckOfACopy_FinishesTheNextCopy) {
+  begin_carrying(1);
+  accept(parent, 1);
+  c.sim.run_for(1s);
+  snooze_and_carry();
+  c.sim.run_for(10min);
+  EXPECT_TRUE(ack_late(snooze_and_carry()));
+  EXPECT_THAT(peek(parent).messages, IsEmpty());
+}
+
+// The ack begins at every moment of a carry that a slow disk draws out.
+TEST_F(CarriedJob, LateAckThatRacesWithTheCarry_Holds) {
+  begin_carrying(1);
+  for (int step = 0; step < 24; ++step) {
+    SCOPED_TRACE(step);
+    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+    accept(parent, 1);
+    c.sim.run_for(1s);
+    const api::LeasedMessage job = take(parent).at(0);
+    ASSERT_TRUE(settle(parent, job, {SettleMode::release, 1h}));
+    finish_jobs(2);
+    c.machine(1).blocking().latency_min = 100ms;
+    metastore::TopicPatch patch;
+    patch.keep_acked = kKeepAckedNone;
+    ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("orders", patch)));
+    c.sim.run_for(step * 150ms);
+    ASSERT_TRUE(ack_late(job));
+    c.machine(1).blocking().latency_min = 0ms;
+    c.sim.run_for(5s);
+    ASSERT_THAT(peek(parent).messages, IsEmpty());
+  }
+}
+
+TEST_F(Freeing, MessageInABackoff_IsNotCarriedAndIsNamed) {
+  begin_carrying(1);
+  produce(1);
+  Settlement later(SettleMode::nack);
+  later.delay = 1h;
+  ASSERT_TRUE(settle(parent, take(parent).at(0), later));
+  finish_jobs(3);
+  c.sim.run_for(40s);
+  const messages::TopicBacklog total = backlog();
+  EXPECT_EQ(files(1).oldest(), Offset(0));
+  EXPECT_EQ(total.held.by, HeldSpace::By::message);
+  EXPECT_GT(total.held.bytes, 2 * kFreedSegmentBytes);
+  EXPECT_GT(total.finished_bytes, 2 * kFreedSegmentBytes);
+}
+
+TEST_F(Freeing, ManyRemindersBeforeLevel14_StayAndAreNamed) {
+  begin_carrying(1);
+  accept(parent, 300, delayed_by(30min));
+  c.sim.run_for(1s);
+  finish_jobs(1);
+  c.sim.run_for(40s);
+  EXPECT_EQ(backlog().held.by, HeldSpace::By::delayed);
+}
+
 class Carry : public QueueTest {
  protected:
   void begin_carrying(int nodes) {
     options.log.segment_bytes = 8 << 10;
+    options.release = {"0.14.0", kStragglersFeatureLevel - 1};
     padding = 500;
     begin(nodes);
     wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });

@@ -1,0 +1,130 @@
+#pragma once
+// A fixture for tests in which "orders" frees its settled messages. Its segments are small.
+#include <gmock/gmock.h>
+
+#include "internal/messages/interface/backlogs.h"
+#include "internal/placement/moves/sweep/local_copy.h"
+#include "internal/testing/nodetest/queue_for_test.h"
+#include "pkg/seglog/closed_log.h"
+#include "pkg/seglog/retention.h"
+
+namespace narad::node {
+
+inline constexpr std::uint64_t kFreedSegmentBytes = 8 << 10;
+inline constexpr const char* kFreedDirectory = "/data/topics/orders/p00000";
+inline constexpr const char* kTakenForExpired =
+    "retention deleted records that no consumer had acked";
+
+class Freeing : public QueueTest {
+ protected:
+  void begin_freeing(int nodes, std::int64_t keep_acked = kKeepAckedNone) {
+    options.log.segment_bytes = kFreedSegmentBytes;
+    padding = 500;
+    begin(nodes);
+    wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
+    if (keep_acked != 0) set(parent, &metastore::TopicPatch::keep_acked, keep_acked);
+  }
+  // The same at the last feature level that carries delayed messages.
+  void begin_carrying(int nodes, std::int64_t keep_acked = kKeepAckedNone) {
+    options.release = {"0.14.0", kStragglersFeatureLevel - 1};
+    begin_freeing(nodes, keep_acked);
+  }
+  // Starts three nodes of the last release that cannot free.
+  void begin_before_freeing() {
+    options.log.segment_bytes = kFreedSegmentBytes;
+    options.release = {"0.13.0", kFreeingFeatureLevel - 1};
+    padding = 500;
+    ASSERT_TRUE(start_three(c, options));
+    c.sim.run_for(std::chrono::seconds(10));
+    const metastore::RaiseFeatureLevel raise{options.release.feature_level,
+                                             c.broker(1).view()->versions.members};
+    const Result<void> raised = c.on(1, c.admin(1).raise_feature_level(raise));
+    ASSERT_TRUE(raised) << raised.error().text();
+    c.sim.run_for(std::chrono::seconds(10));
+    parent = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
+    place(parent, 2);
+  }
+  void upgrade() {
+    options.release = Running::options().release;
+    for (int node = 1; node <= 3; ++node) {
+      c.machine(node).kill(sim::Machine::Kill::process_exit);
+      boot_member(c, node, options);
+      wait_until([&] { return c.all_ready(); });
+      c.sim.run_for(std::chrono::seconds(10));
+    }
+    wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
+  }
+  void promote_third_node() {
+    const metastore::PromoteReplica promotion{"orders", parent.incarnation, PartitionId(0),
+                                              row(parent).changed_at, "n3"};
+    ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(promotion)).value().done());
+    c.sim.run_for(std::chrono::seconds(20));
+  }
+  std::vector<Offset> marks(int node) {
+    return seglog::unreadable_marks(c.machine(node).disk(), kFreedDirectory).value();
+  }
+  Result<void> remove_mark(int node, Offset offset) {
+    return c.machine(node).disk().remove(
+        join_path(kFreedDirectory, seglog::log_file_name(offset, seglog::kUnreadableSuffix)));
+  }
+  void ack_all() {
+    for (auto jobs = take(parent); !jobs.empty(); jobs = take(parent)) {
+      for (const api::LeasedMessage& job : jobs) ASSERT_TRUE(settle(parent, job, SettleMode::ack));
+    }
+  }
+  // Fills about that many segments.
+  void fill(int segments) {
+    for (int i = 0; i < segments * 3; ++i) produce(5);
+  }
+  void finish_jobs(int segments) {
+    fill(segments);
+    ack_all();
+  }
+  seglog::LogView files(int node) {
+    return seglog::view_closed(c.machine(node).disk(), kFreedDirectory).value().view;
+  }
+  // Without the padding.
+  std::uint64_t bytes(int node) {
+    const auto copy = moves::read_local_copy(c.machine(node).disk(), kFreedDirectory).value();
+    std::uint64_t sum = 0;
+    for (const moves::LocalSegment& segment : copy.segments) sum += segment.bytes;
+    return sum;
+  }
+  messages::TopicBacklog backlog() {
+    c.sim.run_for(std::chrono::seconds(6));
+    return c.on(1, c.running(1).node.backlogs().summarize({row_of(parent)})).topics.at(0);
+  }
+  Result<void> change(MessageId id, std::optional<Offset> offset,
+                      std::optional<std::chrono::milliseconds> delay) {
+    const messages::MessageName name{id, offset ? std::optional(PartitionId(0)) : std::nullopt,
+                                     offset};
+    return c.on(1, queues().change(row_of(parent), name, delay));
+  }
+  void damage_first_segment(int node) {
+    ASSERT_TRUE(c.machine(node).disk().corrupt(segments_in(c.machine(node), "/orders/").at(0), 1000,
+                                               std::byte{1}));
+  }
+  // Leaves the only message that is not settled beside its carried copy.
+  void crash_during_a_carry() {
+    finish_jobs(2);
+    c.sim.run_for(std::chrono::seconds(5));
+    const Offset end = files(1).hwm;
+    c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "p00000/consumer.");
+    set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+    wait_until([&] { return files(1).hwm > end; });
+    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+    restart(1, false, [&] { c.machine(1).disk().clear_failures(); });
+    ASSERT_EQ(peek(parent).messages.size(), 2U);
+  }
+  // Leaves room for about that many bytes before the WAL refuses messages.
+  void limit_disk(int node, std::uint64_t room) {
+    c.machine(node).disk().faults.capacity_bytes =
+        (c.machine(node).disk().used_bytes() + room) / 19 * 20;
+  }
+  Result<void> produce_large() {
+    return c.on(1, c.broker(1).produce(message_for(parent, PartitionId(0),
+                                                   cat(produced++, std::string(50'000, ' ')))));
+  }
+};
+
+}  // namespace narad::node

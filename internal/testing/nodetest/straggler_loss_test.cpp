@@ -1,0 +1,255 @@
+// Damage, a promotion or a restore can take the stand-in of a message. That loss is never silent.
+#include "internal/operations/interface/replicas.h"
+#include "internal/storage/partition_log/stand_in_index.h"
+#include "internal/testing/nodetest/store_safety_for_test.h"
+#include "internal/testing/nodetest/straggler_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::Contains;
+using ::testing::ElementsAre;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+constexpr const char* kSkippedAsUnreadable = "records cannot be read and are skipped";
+
+class LostStragglers : public Stragglers {
+ protected:
+  // Leaves a ready message behind, whose stand-in is followed by finished work that stays.
+  seglog::Position leave_one_behind() {
+    produce(1);
+    EXPECT_THAT(take(parent, 1, 3min), SizeIs(1));
+    leave_behind();
+    const seglog::Position at = owned()->log->view()->last_stand_ins.value();
+    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+    finish_jobs(2);
+    c.sim.run_for(3min);
+    return at;
+  }
+  void damage(int node, seglog::Position frame, std::uint64_t byte) {
+    const std::string path = join_path(kFreedDirectory, seglog::segment_name(frame.segment));
+    ASSERT_TRUE(c.machine(node).disk().corrupt(path, frame.byte + byte, std::byte{1}));
+  }
+  // Sends all that the node's only quarantined copy holds and the owner lacks.
+  std::uint64_t salvage(int node) {
+    const wire::CopyRequest request{wire::CopyAction::salvage, quarantined(node).at(0).path};
+    for (std::uint64_t sent = 0;;) {
+      const auto report = c.on(1, c.admin(1).work_on_quarantined(cat('n', node), request)).value();
+      sent += report.sent;
+      if (report.complete) return sent;
+    }
+  }
+};
+
+TEST_F(LostStragglers, DamageToTheHeaderTheTableOrTheRecord_IsReportedAndHoldsItsSegment) {
+  begin_freeing(1);
+  std::size_t reports = 0;
+  for (const std::uint64_t byte : {10U, 70U, 300U}) {
+    SCOPED_TRACE(byte);
+    const seglog::Position at = leave_one_behind();
+    restart(1, true, [&] { damage(1, at, byte); });
+    EXPECT_THAT(take(parent), IsEmpty());
+    EXPECT_EQ(count_in_logs(kSkippedAsUnreadable), ++reports);
+    EXPECT_EQ(count_in_logs(kTakenForExpired), 0U);
+    set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+    c.sim.run_for(1min);
+    ASSERT_THAT(marks(1), ElementsAre(at.offset));
+    EXPECT_EQ(files(1).oldest(), at.segment);
+    ASSERT_TRUE(remove_mark(1, at.offset));
+    c.sim.run_for(11min);
+    ASSERT_GT(files(1).oldest(), at.offset);
+    restart(1, true);
+  }
+}
+
+TEST_F(LostStragglers, DamageThatAReplicaCanRepair_LosesNothing) {
+  begin_freeing(3);
+  replicate();
+  const seglog::Position at = leave_one_behind();
+  for (int node = 1; node <= 3; ++node) c.machine(node).kill(sim::Machine::Kill::process_exit);
+  for (const int node : {2, 3}) damage(node, at, 10);
+  for (int node = 1; node <= 3; ++node) c.machine(node).boot();
+  wait_until([&] { return c.all_ready(); });
+  ASSERT_TRUE(move_to(c, parent, 3));
+  c.sim.run_for(10s);
+  EXPECT_THAT(offsets(), ElementsAre(0));
+  EXPECT_EQ(count_in_logs(kSkippedAsUnreadable), 0U);
+}
+
+TEST_F(LostStragglers, MarksAreMissing_TheChainStillFindsThem) {
+  begin_freeing(1);
+  leave_one_behind();
+  restart(1, true, [&] {
+    sim::SimFs& disk = c.machine(1).disk();
+    const std::vector<std::string> names = disk.list(kFreedDirectory).value();
+    for (const std::string& name : names) {
+      if (name.ends_with(seglog::kStandInsSuffix) || name.ends_with(seglog::kSettledSuffix))
+        ASSERT_TRUE(disk.remove(join_path(kFreedDirectory, name)));
+    }
+  });
+  EXPECT_EQ(take(parent).at(0).record.offset, Offset(0));
+}
+
+TEST_F(LostStragglers, NewOwnerDoesNotKnowThatTheStandInIsCommitted_ItWaitsForThat) {
+  begin_freeing(3);
+  replicate();
+  fail_one();
+  finish_jobs(3);
+  wait_until([&] { return files(1).oldest() > Offset(0) && files(3).oldest() > Offset(0); });
+  for (int node = 1; node <= 3; ++node) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  for (int node = 1; node <= 3; ++node) {
+    remove_consumer_state(node);
+    c.machine(node).boot();
+  }
+  wait_until([&] { return c.all_ready(); });
+  c.sim.run_for(10s);
+  EXPECT_THAT(offsets(), Contains(0));
+}
+
+TEST_F(LostStragglers, ReplicaHasFreedTheOriginalAndLacksTheStandIn_ItsPromotionSaysSo) {
+  begin_freeing(3, 3'600'000);
+  replicate();
+  produce(1);
+  ASSERT_THAT(take(parent, 1, 3min), SizeIs(1));
+  c.machine(3).kill(sim::Machine::Kill::power_cut);
+  wait_until([&] { return row(parent).in_sync.size() == 2; });
+  finish_jobs(3);
+  fill(3);  // this backlog comes before the stand-in
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  c.sim.run_for(5min);
+  const Offset freed = files(2).oldest();
+  ASSERT_GT(freed, Offset(0));
+  // The replica begins anew, and can store only the first segment.
+  const std::string second = seglog::log_file_name(files(2).sealed->at(1).base, "");
+  c.machine(3).disk().fail_call(sim::FsCall::any, 1, true, ENOSPC, second);
+  c.machine(3).boot();
+  c.sim.run_for(20s);
+  ASSERT_EQ(files(3).oldest(), freed);
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  restart(1, false,
+          [&] { c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "/orders/"); });
+  restart(3, true, [&] { c.machine(3).disk().clear_failures(); });
+  c.sim.run_for(20s);
+
+  const Assignment before = row(parent);
+  const auto survey =
+      c.on(1, c.running(1).node.replicas().survey({parent.name, PartitionId(0)}, before));
+  const operations::PromotionVerdict verdict = operations::judge_promotion(before, survey, "n3");
+  ASSERT_TRUE(verdict.allowed()) << verdict.detail;
+  EXPECT_EQ(verdict.older_lost_below, freed);
+  set(parent, &metastore::TopicPatch::min_in_sync, 1U);
+  promote_third_node();
+  ack_all();
+  EXPECT_EQ(count_in_logs(kSkippedAsUnreadable), 1U);
+
+  c.machine(2).boot();
+  c.sim.run_for(2min);
+  EXPECT_GT(salvage(2), 0U);
+  const std::vector<api::LeasedMessage> salvaged = take(parent);
+  const auto is_first = [](const api::LeasedMessage& job) {
+    return job.record.payload.starts_with("0 ");
+  };
+  EXPECT_EQ(std::ranges::count_if(salvaged, is_first), 1);
+  EXPECT_TRUE(is_first(salvaged.at(0))) << "the straggler comes first";
+}
+
+TEST_F(LostStragglers, StagedCopyLacksTheStandIn_ItsPromotionSaysSo) {
+  begin_freeing(3, 3'600'000);
+  fail_one();
+  finish_jobs(3);
+  padding = 20'000;
+  fill(2);
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  c.sim.run_for(45s);
+  const Offset freed = files(2).oldest();
+  ASSERT_GT(freed, Offset(0));
+  ASSERT_TRUE(c.on(1, c.admin(1).set_move_rate(64'000)));
+  order_move(c, parent, 3);
+  wait_until([&] { return segments_in(c.machine(3), "/.moves/").size() == 3; });
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(20s);
+  wire::PromoteRequest request;
+  request.partition = {parent.name, PartitionId(0)};
+  EXPECT_EQ(c.on(1, c.admin(1).promote_move(request)).value().copy.older_lost_below, freed);
+  request.accept_loss = true;
+  ASSERT_EQ(c.on(1, c.admin(1).promote_move(request)).value().outcome,
+            wire::PromoteOutcome::promoted);
+  restart(3, true, [&] {
+    ASSERT_TRUE(c.machine(3).disk().remove(join_path(kFreedDirectory, "consumer.deliveries")));
+  });
+  ack_all();
+  EXPECT_EQ(count_in_logs(kSkippedAsUnreadable), 1U);
+}
+
+// A tiered partition whose first message is a straggler, with an uploaded stand-in.
+class TieredStraggler : public StoreSafety {
+ protected:
+  void begin() {
+    create_tiered({"n2", "n3", "n4"});
+    metastore::TopicPatch patch;
+    patch.keep_acked = kKeepAckedNone;
+    ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  }
+  void finish_all_but_the_first() {
+    for (int round = 0; round < 30; ++round, sim.run_for(200ms)) {
+      const auto jobs = consume_once(*this, 1, topic);
+      ASSERT_TRUE(jobs);
+      for (const api::LeasedMessage& job : jobs.value()) {
+        if (job.record.offset == Offset(0)) straggler = job.record.payload;
+        const Settlement how =
+            job.record.offset == Offset(0) ? Settlement(SettleMode::nack, 10h) : SettleMode::ack;
+        ASSERT_TRUE(on(1, broker(1).settle("t", topic.incarnation, job.handle, how)));
+      }
+    }
+    sim.run_for(2min);
+    ASSERT_GT(row().remote.start, Offset(0));
+  }
+  // Leaves the stand-in only in the store, before later objects.
+  void upload_more() {
+    produce(60);
+    sim.run_for(20s);
+  }
+
+  std::string straggler;
+};
+
+TEST_F(TieredStraggler, EveryDiskIsLost_AnAdoptionDeliversIt) {
+  begin();
+  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
+  upload_more();
+  restore(Backup(4));
+  sim.run_for(10s);
+  ASSERT_EQ(adopt(false).value().topic.value().outcome, "adopted");
+  sim.run_for(10s);
+  restart_all();
+  EXPECT_THAT(consume_all(*this, 1, topic), Contains(straggler));
+}
+
+TEST_F(TieredStraggler, BackupIsOlderThanItsStandIn_TheProofOfFreeingDoesNotSettleIt) {
+  begin();
+  const Backup backup = back_up();
+  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
+  upload_more();
+  restore(backup);
+  sim.run_for(10s);
+  EXPECT_FALSE(row().remote.keeps_fork());
+  EXPECT_THAT(consume_all(*this, 1, topic), Contains(straggler));
+}
+
+TEST_F(TieredStraggler, StoreIsDownAfterAFailover_ItIsKeptUntilTheStoreReturns) {
+  begin();
+  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
+  upload_more();
+  s3.kill(sim::Machine::Kill::process_exit);
+  kill(2);
+  sim.run_for(1min);
+  (void)consume_once(*this, 1, topic);
+  objstore::sim::serve_on(s3, bucket);
+  sim.run_for(1min);
+  EXPECT_EQ(payload_at(Offset(0)), straggler);
+}
+
+}  // namespace
+}  // namespace narad::node

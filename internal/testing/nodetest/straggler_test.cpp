@@ -1,0 +1,296 @@
+// An unsettled message among finished ones holds no segment, and stays what it was.
+#include "internal/storage/partition_log/stand_in_index.h"
+#include "internal/testing/nodetest/straggler_for_test.h"
+
+namespace narad::node {
+namespace {
+
+using namespace std::chrono_literals;
+using ::testing::ElementsAre;
+using ::testing::HasSubstr;
+using ::testing::IsEmpty;
+using ::testing::SizeIs;
+
+TEST_F(Stragglers, OfEveryState_KeepTheirOffsetsLeasesAndCountsThroughEveryChange) {
+  begin_freeing(3);
+  produce(2);
+  const MessageId reminder = accept(parent, 1, delayed_by(24h))->id;
+  const std::vector<api::LeasedMessage> jobs = take(parent, 2, 10h);
+  ASSERT_THAT(jobs, SizeIs(2));
+  ASSERT_TRUE(settle(parent, jobs[1], {SettleMode::nack, 10h}));
+  through_every_change([&] {
+    leave_behind();
+    const auto left = peek(parent).messages;
+    ASSERT_THAT(offsets(), ElementsAre(0, 1, 2));
+    EXPECT_EQ(left[0].second.state, MessageState::leased);
+    EXPECT_EQ(left[0].second.record.payload, jobs[0].record.payload);
+    EXPECT_EQ(left[0].second.record.commit_time, jobs[0].record.commit_time);
+    EXPECT_EQ(left[1].second.deliveries, 1U);
+    EXPECT_EQ(left[1].second.state, MessageState::delayed);
+    EXPECT_EQ(left[2].second.record.id, reminder);
+    EXPECT_EQ(progress(parent).backlog, 3U);
+  });
+  EXPECT_TRUE(settle(parent, jobs[0], SettleMode::ack));
+  EXPECT_TRUE(change(reminder, Offset(2), 0ms));
+  EXPECT_EQ(take(parent).at(0).record.offset, Offset(2));
+  EXPECT_EQ(count_in_logs(kTakenForExpired), 0U);
+}
+
+TEST_F(Stragglers, CopiedAgainAndAgain_TakeNoMoreSpaceAndThenGo) {
+  begin_freeing(3);
+  replicate();
+  const api::LeasedMessage job = fail_one();
+  for (int round = 0; round < 3; ++round) {
+    leave_behind();
+    for (int node = 1; node <= 3; ++node) EXPECT_LT(bytes(node), 2000U) << node;
+  }
+  const Offset end = owned()->log->hwm();
+  c.sim.run_for(15min);
+  EXPECT_EQ(files(2).hwm, end) << "an idle log copies nothing";
+  Settlement late;
+  late.late = true;
+  ASSERT_TRUE(settle(parent, job, late));
+  finish_jobs(2);
+  c.sim.run_for(45s);
+  EXPECT_EQ(owned()->log->oldest(), owned()->log->hwm());
+  for (int node = 1; node <= 3; ++node) EXPECT_EQ(files(node).stand_ins_end, Offset(0)) << node;
+}
+
+TEST_F(Stragglers, OfAnOrderedTopic_StayAheadOfTheirKeyAfterAFailover) {
+  begin_freeing(3);
+  metastore::TopicSpec spec = topic_spec("payments", 1);
+  spec.ordering.ordered = true;
+  spec.ordering.window_ms = 30'000;
+  parent = c.on(1, c.broker(1).create_topic(spec)).value();
+  place(parent, 2);
+  replicate();
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  MessageIdSource ids(5, 6);
+  const auto send_keyed = [&](const std::string& key) {
+    const UnixMillis now = c.machine(1).clock().wall_millis();
+    ASSERT_TRUE(c.on(1, c.broker(1).produce(std::make_shared<const Message>(
+                            Message{parent.incarnation, parent.name, PartitionId(0), key, now,
+                                    cat(produced++, std::string(500, ' ')), ids.next(now)}))));
+  };
+  send_keyed("stuck");
+  ASSERT_TRUE(settle(parent, take(parent).at(0), {SettleMode::nack, 10min}));
+  for (int i = 1; i <= 60; ++i) {
+    send_keyed(i == 30 ? "stuck" : cat("other", i));
+    ack_all();
+  }
+  c.sim.run_for(80s);
+  ASSERT_GT(owned()->log->first_segment().base, Offset(30));
+  lose_owner();
+  send_keyed("stuck");
+  EXPECT_THAT(take(parent), IsEmpty());
+  c.sim.run_for(10min);
+  std::vector<std::uint64_t> order;
+  for (const api::LeasedMessage& job : take(parent)) order.push_back(job.record.offset.value());
+  ASSERT_THAT(order, SizeIs(3));
+  EXPECT_THAT(order, ElementsAre(0, 30, order[2]));
+}
+
+TEST_F(Stragglers, LongJobThatIsLeftBehind_NoLongerCountsTheAcksAheadOfIt) {
+  begin_freeing(1);
+  set(parent, &metastore::TopicPatch::max_acked_ahead_per_partition, 40);
+  produce(1);
+  ASSERT_THAT(take(parent, 1, 10h), SizeIs(1));
+  for (int round = 0; round < 4; ++round) leave_behind(2);
+  EXPECT_THAT(offsets(), ElementsAre(0));
+}
+
+TEST_F(Stragglers, ChildFromTheEarliestMessage_GetsEachOnceAlsoFromAClosedParent) {
+  begin_freeing(3);
+  const Topic early = create_child("early");
+  fail_one();
+  finish_jobs(1);
+  const int second = produced;
+  fail_one();
+  leave_behind();
+  leave_behind();
+  restart(2, true);
+  metastore::ChildSpec spec{topic_spec("late", 1), link()};
+  spec.link.from = metastore::CopyFrom::earliest;
+  const Topic late = c.on(1, c.broker(1).create_child(std::move(spec))).value();
+  place(late, 1);
+  const int third = produced;
+  produce(1);
+  catch_up();
+  EXPECT_THAT(received(late), ElementsAre(0, second, third));
+  EXPECT_EQ(received(early), numbers(0, produced));
+  EXPECT_EQ(count_in_logs("fan-out skipped records that had expired or were unreadable"), 0U);
+}
+
+TEST_F(Stragglers, Replay_FindsThemAndSaysThatTheOtherOffsetsAreGone) {
+  begin_freeing(1);
+  fail_one();
+  leave_behind();
+  const auto replay = [&](Offset offset) {
+    return c.on(1, c.broker(1).replay({parent.name, parent.incarnation, PartitionId(0), offset}));
+  };
+  EXPECT_THAT(replay(Offset(0)).value()->payload, ::testing::StartsWith("0 "));
+  EXPECT_THAT(replay(Offset(1)).error().text(), HasSubstr("has been freed"));
+  const Offset own = owned()->log->stand_ins().find(Offset(0))->own;
+  EXPECT_EQ(replay(own).error().code(), Errc::gone);
+  const auto stats = c.on(1, c.broker(1).partition_stats(parent.name, PartitionId(0)));
+  EXPECT_EQ(stats.value().at(0).oldest_offset, files(1).oldest());
+}
+
+TEST_F(Stragglers, ConsumerStateIsLost_OnlyTheyAreDeliveredAgain) {
+  begin_freeing(1);
+  finish_jobs(1);
+  const api::LeasedMessage first = fail_one();
+  finish_jobs(1);
+  const api::LeasedMessage second = fail_one();
+  leave_behind();
+  restart(1, true, [&] { remove_consumer_state(1); });
+  c.sim.run_for(1s);
+  EXPECT_EQ(progress(parent).backlog, 2U);
+  const std::vector<api::LeasedMessage> again = take(parent);
+  ASSERT_THAT(again, SizeIs(2));
+  EXPECT_EQ(again[0].record.offset, first.record.offset);
+  EXPECT_EQ(again[1].record.offset, second.record.offset);
+  EXPECT_EQ(count_in_logs(kTakenForExpired), 0U);
+}
+
+TEST_F(Stragglers, Retention_CountsFromTheFirstCommitAlsoInAClosedPartition) {
+  begin_freeing(1);
+  set(parent, &metastore::TopicPatch::retention_ms, 1'200'000);
+  const Nanos sent_at = c.sim.now();
+  produce(1);
+  ASSERT_THAT(take(parent, 1, 15min), SizeIs(1));
+  c.sim.run_for(10min);
+  leave_behind();
+  restart(1, true);
+  c.sim.run_for(sent_at + 19min - c.sim.now());
+  EXPECT_EQ(count_in_logs(kTakenForExpired), 0U);
+  restart(1, true);
+  c.sim.run_for(90s);
+  EXPECT_EQ(count_in_logs(kTakenForExpired), 1U);
+  EXPECT_THAT(take(parent), IsEmpty());
+}
+
+TEST_F(Stragglers, ShorterRetention_CountsThemAsExpiring) {
+  begin_freeing(1);
+  fail_one();
+  c.sim.run_for(2h);
+  leave_behind();
+  EXPECT_EQ(c.on(1, queues().expiring(row_of(parent), 3'600'000)).count.overdue, 1U);
+}
+
+TEST_F(Stragglers, CarriedByAnEarlierRelease_KeepTheRetentionOfTheirCarry) {
+  begin_carrying(3);
+  set(parent, &metastore::TopicPatch::retention_ms, 3'600'000);
+  const MessageId id = accept(parent, 1, delayed_by(50min))->id;
+  c.sim.run_for(30min);
+  leave_behind();
+  const Nanos carried_by = c.sim.now();
+  const std::vector<std::uint64_t> carried_to = offsets();
+  ASSERT_THAT(carried_to, ElementsAre(::testing::Gt(0U)));
+  upgrade();
+  wait_until([&] { return c.broker(1).view()->feature_level >= kStragglersFeatureLevel; });
+  leave_behind();
+  c.sim.run_for(carried_by + 55min - c.sim.now());
+  EXPECT_EQ(offsets(), carried_to);
+  EXPECT_EQ(peek(parent).messages.at(0).second.record.id, id);
+  c.sim.run_for(6min);
+  EXPECT_THAT(offsets(), IsEmpty());
+}
+
+TEST_F(Stragglers, ClosedPartition_CountsThemAndTheirOwnBytesOnly) {
+  options.serve_http = true;  // only such a node reads the files of closed partitions
+  begin_freeing(1);
+  produce(1);
+  ASSERT_THAT(take(parent, 1, 5min), SizeIs(1));
+  leave_behind();
+  set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
+  c.sim.run_for(5min);
+  for (int round = 0; round < 2; ++round) {
+    restart(1, true);
+    const messages::TopicBacklog total = backlog();
+    EXPECT_EQ(total.messages, 1U);
+    EXPECT_GT(total.oldest_age_ms, 0U);
+  }
+  EXPECT_EQ(count_in_logs(kTakenForExpired), 0U);
+}
+
+TEST_F(Stragglers, BacklogThatIsBeingConsumed_IsNotCopied) {
+  begin_freeing(1);
+  fill(6);
+  for (auto jobs = take(parent, 1); !jobs.empty(); jobs = take(parent, 1))
+    ASSERT_TRUE(settle(parent, jobs[0], SettleMode::ack));
+  EXPECT_EQ(owned()->log->stats().log.stand_ins, 0U);
+}
+
+TEST_F(Stragglers, SourceOfAPausedMove_GoesOnFreeingAndTheMoveEnds) {
+  begin_freeing(3);
+  fail_one();
+  ASSERT_TRUE(c.on(1, c.admin(1).pause_moves({std::nullopt, "", true})));
+  order_move(c, parent, 3);
+  leave_behind();
+  ASSERT_EQ(owner_of(c, parent), 2);
+  ASSERT_TRUE(c.on(1, c.admin(1).pause_moves({std::nullopt, "", false})));
+  wait_until([&] { return owner_of(c, parent) == 3; });
+  c.sim.run_for(1min);
+  EXPECT_THAT(offsets(), ElementsAre(0));
+  EXPECT_GT(files(3).stand_ins_end, Offset(0));
+  EXPECT_THAT(quarantined(2), IsEmpty());
+}
+
+TEST_F(Stragglers, CopiesThatDoNotFit_AreNamedByTheRefusalAndTheDoctor) {
+  begin_freeing(1, 3'600'000);
+  padding = 200'000;
+  send(3);
+  c.sim.run_for(1s);
+  const std::vector<api::LeasedMessage> jobs = take(parent, 3, 10h);
+  ASSERT_THAT(jobs, SizeIs(3));
+  ASSERT_TRUE(settle(parent, jobs[1], SettleMode::ack));
+  ASSERT_TRUE(settle(parent, jobs[2], SettleMode::ack));
+  c.sim.run_for(1min);
+  c.machine(1).disk().faults.capacity_bytes = c.machine(1).disk().used_bytes() + 40'000;
+  c.sim.run_for(10s);
+  const Result<void> refused = produce_large();
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().text(),
+              HasSubstr("orders/0, unsettled messages hold them, and their copies do not fit"));
+  EXPECT_EQ(backlog().held.by, HeldSpace::By::no_room);
+}
+
+TEST_F(Stragglers, SmallDisk_HasSmallSegments) {
+  c.machine(1).disk().faults.capacity_bytes = 16 << 20;
+  begin(1);
+  wait_until([&] { return c.broker(1).view()->feature_level >= kStragglersFeatureLevel; });
+  padding = 30'000;
+  for (int i = 0; i < 20; ++i) produce(1);
+  const seglog::LogViewPtr view = owned()->log->view();
+  ASSERT_THAT(*view->sealed, SizeIs(4));
+  EXPECT_LE(view->sealed->front().bytes, 128U << 10);
+}
+
+TEST_F(Stragglers, DeadLettersOnANearlyFullDisk_LeaveRoomAndArriveInSmallBatches) {
+  begin_freeing(1, 3'600'000);
+  const Topic dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();
+  padding = 50'000;
+  for (int i = 0; i < 40; ++i) produce(1);
+  for (auto jobs = take(parent); !jobs.empty(); jobs = take(parent)) {
+    for (const api::LeasedMessage& job : jobs)
+      ASSERT_TRUE(settle(parent, job, {SettleMode::nack, 10h}));
+  }
+  c.sim.run_for(1min);
+  sim::SimFs& disk = c.machine(1).disk();
+  disk.faults.capacity_bytes = disk.used_bytes() + 300'000;
+  std::uint64_t most_used = 0;
+  metastore::TopicPatch patch;
+  patch.retries.max_deliveries = 1;
+  patch.retries.dead_letter_topic = dead.name;
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic(parent.name, patch)));
+  wait_until([&] {
+    most_used = std::max(most_used, disk.used_bytes());
+    return owned()->delivery->stats().backlog() == 0;
+  });
+  EXPECT_EQ(progress(dead).backlog, 40U);
+  EXPECT_LT(most_used, disk.faults.capacity_bytes / 100 * 99);
+}
+
+}  // namespace
+}  // namespace narad::node
