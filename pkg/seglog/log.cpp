@@ -582,6 +582,12 @@ Result<RetentionOutcome> SegmentedLog::retain(const RetentionRule& rule) {
   return outcome;
 }
 
+Result<void> SegmentedLog::doubt_freed() {
+  if (settled_below_ == Offset(0)) return ok();
+  const Offset last(settled_below_.value() - 1);
+  return mark_settled(fs_, directory_, last, last);
+}
+
 // ---- the hwm file ------------------------------------------------------------------------------
 
 Result<void> SegmentedLog::write_hwm(bool clean) {

@@ -229,6 +229,8 @@ class SegmentedLog {
   // Removes expired segments. The view reflects the removals even if an error is returned.
   // REQUIRES: nothing staged.
   Result<RetentionOutcome> retain(const RetentionRule& rule);
+  // Records that the freed records are not known to have been finished.
+  Result<void> doubt_freed();
 
   // Seals the active segment if it has records. In a replicated log, only the owner may call this
   // or skip_to(), after its epoch's marker. REQUIRES: nothing staged.

@@ -39,9 +39,9 @@ Task<Result<std::vector<PartitionStat>>> LocalBroker::stats(std::string name,
   for (PartitionStat& one : stats) {
     const TopicPartition id{name, one.index};
     const auto open = partitions_.find_open(id);
-    const auto role = open && !one.consumers->complete ? open->role : nullptr;
-    if (!role) continue;
-    co_await role->await_collection(until);
+    if (!open || one.consumers->complete) continue;
+    if (const auto role = open->role) co_await role->await_collection(until);
+    (void)co_await open->log->await_stragglers(until);  // or else the counts stay incomplete
     NARAD_CO_TRY(one, co_await stat(id, topic));
   }
   co_return stats;

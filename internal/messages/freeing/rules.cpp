@@ -92,6 +92,7 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
   const Offset frontier = frontier_of(log);
   const Offset limit = carry_limit_of(log);
   std::uint64_t freed = 0, written = 0, passed = 0;
+  std::uint64_t planned_freed = 0, planned_written = 0;
   bool fits = true;
   for (std::size_t i = first; i < log.segments.size() && frontier < limit; ++i) {
     SegmentInfo segment = log.segments[i];
@@ -114,11 +115,14 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
     freed += segment.bytes;
     passed += sizes.below(std::min(frontier, limit));
     const bool is_short = segment.base < terms.wanted;
+    const auto gain = is_short ? kCarryGainPercentIfShort : kCarryGainPercent;
     const auto is_worth = [&](std::uint64_t bytes) {
-      return bytes * 100 >= written * (is_short ? kCarryGainPercentIfShort : kCarryGainPercent) &&
-             bytes - written >= terms.gain_min;
+      return bytes * 100 >= written * gain && bytes - written >= terms.gain_min;
     };
     if (frontier >= segment.end || !is_worth(freed)) continue;
+    // The finished work before a backlog must not pay for copying that backlog.
+    if (terms.has_stand_ins && (freed - planned_freed) * 100 < (written - planned_written) * gain)
+      continue;
     if (!fits) {
       plan.lacks_room = true;
       break;
@@ -131,6 +135,8 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
     if (active && plan.carry_below > Offset(0)) break;
     plan.carry_below = segment.end;
     plan.seal = active;
+    planned_freed = freed;
+    planned_written = written;
   }
   if (plan.carry_below > Offset(0)) plan.to_measure.clear();
 }

@@ -375,6 +375,7 @@ class Partition {
   FirstSegment first_segment_in(const std::optional<RemoteRange>& remote) const {
     return {remote ? std::min(remote->start, hwm()) : view_->oldest()};
   }
+  bool may_have_freed_stragglers(const RemoteRange& remote) const;
   bool knows_stragglers_in(const std::optional<RemoteRange>& remote) const;
   bool has_unread_stand_ins(FirstSegment first) const;
   // Whether segments have expired since the freeing that left stragglers, and so have those.

@@ -58,11 +58,14 @@ bool Partition::has_unread_stand_ins(FirstSegment first) const {
          (view_->last_stand_ins && view_->last_stand_ins->offset >= first.base);
 }
 
+bool Partition::may_have_freed_stragglers(const RemoteRange& remote) const {
+  return remote.start > Offset(0) && options_.may_have_stragglers && options_.may_have_stragglers();
+}
+
 bool Partition::knows_stragglers_in(const std::optional<RemoteRange>& remote) const {
-  if (remote && remote->start > Offset(0) &&
+  if (remote && may_have_freed_stragglers(*remote) &&
       (view_->hwm < remote->end || remote->may_be_longer ||
-       options_.remote->may_append() != Appending::allowed) &&
-      options_.may_have_stragglers && options_.may_have_stragglers())
+       options_.remote->may_append() != Appending::allowed))
     return false;
   // An earlier owner may have committed a stand-in that this one does not know to be committed.
   return !has_unread_stand_ins(first_segment_in(remote)) &&
@@ -141,6 +144,10 @@ Task<void> Partition::index_stand_ins() {
       co_await sleep_for(env_, pause);
       continue;
     }
+    // No other copy of the lost messages may count as finished. If this fails, the next freeing
+    // records the same.
+    if (read.value().may_lack_some && !closing_)
+      (void)co_await with_log("partition.doubt", &seglog::SegmentedLog::doubt_freed);
     if (closing_ || me != stragglers_) break;
     StandInChain& chain = read.value();
     if (!chain.frames.empty()) me->inherited_end = chain.frames.back().end();
@@ -323,7 +330,7 @@ Task<Result<Partition::StandIns>> Partition::commit_stand_ins(std::vector<Offset
 Task<Result<void>> Partition::skip_remote_records() {
   const RemoteRange remote = remote_range().value_or(RemoteRange{});
   std::optional<seglog::StandInFrame> last;
-  if (remote.end > view_->hwm && options_.may_have_stragglers && options_.may_have_stragglers()) {
+  if (remote.end > view_->hwm && may_have_freed_stragglers(remote)) {
     NARAD_CO_TRY(last, co_await last_stand_ins_in_store(env_, *options_.remote, remote));
   }
   if (replicated()) commit_up_to(remote.end);

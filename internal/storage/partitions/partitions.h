@@ -98,7 +98,9 @@ struct OpenPartition {
   // Whether records from before this opening are unsettled. REQUIRES: !follower().
   bool has_inherited_backlog() const { return delivery->stats().frontier < end_at_open; }
   // Whether its counts of messages and leases are true. REQUIRES: !follower().
-  bool knows_counts() const { return !role || !role->is_collecting() || !has_inherited_backlog(); }
+  bool knows_counts() const {
+    return log->knows_stragglers() && (!role || !role->is_collecting() || !has_inherited_backlog());
+  }
 };
 
 // Keeps a partition from being closed as idle while the Pin exists. Movable; event loop only.

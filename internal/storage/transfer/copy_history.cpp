@@ -61,8 +61,9 @@ LogHistory history_of(const Listing& listing, std::string node) {
 }
 
 KeptRange kept_range_of(const Listing& listing) {
-  return {listing.segments.empty() ? Offset(0) : listing.segments.front().base,
-          listing.settled_below, listing.unexplained_below};
+  const Offset first = listing.segments.empty() ? Offset(0) : listing.segments.front().base;
+  const bool lacks_stand_ins = listing.stand_ins_end > listing.hwm;
+  return {first, listing.settled_below, lacks_stand_ins ? first : listing.unexplained_below};
 }
 
 Offset unexplained_below(const std::vector<std::string>& names, Offset first,

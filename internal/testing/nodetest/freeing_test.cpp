@@ -144,7 +144,7 @@ TEST_F(Freeing, FanoutOnlyParent_NeedsNoConsumer) {
 }
 
 TEST_F(Freeing, FanoutOnlyParent_KeepsWhatNoChildGets) {
-  begin_freeing(1);
+  begin_carrying(1);
   const MessagePtr carried = accept(parent, 1, delayed_by(30min));
   finish_jobs(4);
   c.sim.run_for(40s);
@@ -548,8 +548,8 @@ TEST_F(Freeing, ManySmallReminders_HoldNoLargeJobs) {
 }
 
 TEST_F(Freeing, SmallJobsBehindALargeAckedOne_CountWithTheirOwnSizeAlsoWhenClosed) {
-  options.serve_http = true;  // only such a node reads the files of closed partitions
-  begin_freeing(1, 3'600'000);
+  options.serve_http = true;     // only such a node reads the files of closed partitions
+  begin_carrying(1, 3'600'000);  // at that level, the jobs stay in the segment of the large one
   padding = 6000;
   produce(1);
   ack_all();

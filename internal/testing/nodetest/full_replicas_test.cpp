@@ -225,6 +225,7 @@ TEST_F(FullReplicas, FollowersRestartToo_OwnerKeepsItsTailAndOneTakesItFromItsRe
 }
 
 TEST_F(FullReplicas, FollowersLackSpace_AcksFreeTheSegmentAndTheTailIsCommitted) {
+  options.release = {"0.14.0", kStragglersFeatureLevel - 1};  // whose segments are not small
   leave_a_tail({});
   EXPECT_EQ(c.machine(2).log().count(kTailWithdrawn), 1U);
   EXPECT_EQ(finish_all().size(), 20U);

@@ -19,6 +19,7 @@ TEST_F(Stragglers, OfEveryState_KeepTheirOffsetsLeasesAndCountsThroughEveryChang
   ASSERT_THAT(jobs, SizeIs(2));
   ASSERT_TRUE(settle(parent, jobs[1], {SettleMode::nack, 10h}));
   through_every_change([&] {
+    progress(parent);  // this finds that a connection was lost
     leave_behind();
     const auto left = peek(parent).messages;
     ASSERT_THAT(offsets(), ElementsAre(0, 1, 2));
@@ -113,12 +114,42 @@ TEST_F(Stragglers, ChildFromTheEarliestMessage_GetsEachOnceAlsoFromAClosedParent
   spec.link.from = metastore::CopyFrom::earliest;
   const Topic late = c.on(1, c.broker(1).create_child(std::move(spec))).value();
   place(late, 1);
-  const int third = produced;
   produce(1);
   catch_up();
-  EXPECT_THAT(received(late), ElementsAre(0, second, third));
+  // The last finished jobs are too few to free.
+  const std::vector<int> got = received(late);
+  ASSERT_THAT(got, SizeIs(::testing::AllOf(::testing::Gt(2U), ::testing::Lt(10U))));
+  EXPECT_THAT(std::span(got).first(2), ElementsAre(0, second));
+  EXPECT_EQ(std::vector(got.begin() + 2, got.end()), numbers(got[2], produced));
   EXPECT_EQ(received(early), numbers(0, produced));
   EXPECT_EQ(count_in_logs("fan-out skipped records that had expired or were unreadable"), 0U);
+}
+
+TEST_F(Stragglers, OfAFanoutOnlyParent_StayIfNoChildGetsThem) {
+  begin_freeing(1);
+  fail_one();
+  leave_behind();
+  create_child("feed");
+  set(parent, &metastore::TopicPatch::fanout_only, true);
+  fill(4);
+  c.sim.run_for(45s);
+  restart(1, true);
+  fill(4);
+  c.sim.run_for(45s);
+  EXPECT_THAT(offsets(), ElementsAre(0));
+  EXPECT_LT(bytes(1), 2 * kFreedSegmentBytes);
+}
+
+TEST_F(Stragglers, BacklogBehindFinishedWork_IsNotCopiedWithThem) {
+  begin_freeing(1, 3'600'000);
+  fail_one();
+  finish_jobs(20);
+  fill(3);
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  c.sim.run_for(45s);
+  EXPECT_GT(files(1).oldest(), Offset(0));
+  EXPECT_GE(files(1).sealed->size(), 3U);
+  EXPECT_LT(owned()->log->stats().log.stand_in_bytes, kFreedSegmentBytes / 2);
 }
 
 TEST_F(Stragglers, Replay_FindsThemAndSaysThatTheOtherOffsetsAreGone) {

@@ -84,6 +84,7 @@ def run_cluster(binary: Path, kind: str, directory: Path, deadline: float) -> No
         workload.start()
         workload.await_progress()
         padded = 0
+        is_whole = False
         for number in range(ROUNDS_PER_CLUSTER):
             padded += run_round(nodes if number % 2 == 0 else random.sample(nodes, random.randint(1, 2)))
             await_nodes()
@@ -91,13 +92,16 @@ def run_cluster(binary: Path, kind: str, directory: Path, deadline: float) -> No
             if time.monotonic() > deadline:
                 break
         else:
+            is_whole = True
             if padded == 0:
                 raise RuntimeError("no cut has hit a padded file")
         messages = workload.finish()
+        if is_whole and workload.stragglers == 0:
+            raise RuntimeError("freeing has left no stuck job behind")
         wait_for("a comparison of all replicas", nodes[0].verify_replicas)
     print(
         f"{kind}: all {messages} confirmed messages were delivered;",
-        f"{workload.moves} moves, {len(workload.statuses)} other topics, {padded} padded files",
+        f"{workload.moves} moves, {workload.stragglers} stragglers, {len(workload.statuses)} other topics, {padded} padded files",
         flush=True,
     )
     for disk in disks:

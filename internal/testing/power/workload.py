@@ -18,10 +18,13 @@ TOPICS: dict[str, dict[str, object]] = {
     "single": {"replication_factor": 1},
     "dead": {},
     "rejected": {"max_deliveries": 2, "dead_letter_topic": "dead"},
+    # The size limit makes it free small segments within seconds.
+    "stuck": {"keep_acked_ms": 0, "max_size_bytes": 1_000_000},
     "ordered": {"partitions": 1, "ordered": True, "deduplication_window_ms": 3_600_000},
 }
 # The topics that get messages in batches, and those that must deliver them.
-DESTINATIONS = {"backlog": ["backlog", "child"], "queue": ["queue"], "single": ["single"], "rejected": ["dead"]}
+DESTINATIONS = {"backlog": ["backlog", "child"], "queue": ["queue"], "single": ["single"], "rejected": ["dead"], "stuck": ["stuck"]}
+STUCK_JOB_INTERVAL = 31  # these jobs of "stuck" fail until the end, and freeing must leave them behind
 
 
 class Workload:
@@ -31,6 +34,8 @@ class Workload:
         self.numbers = itertools.count()
         self.statuses: dict[str, int] = {}  # that a GET of each created or deleted topic must have
         self.moves = 0
+        self.stragglers = 0
+        self.failing: dict[int, tuple[int, int]] = {}  # the partitions and offsets of the stuck jobs, by their numbers
         self.stopping = threading.Event()
         self.threads = ThreadPoolExecutor(max_workers=16)
         self.clients: list[Future[None]] = []
@@ -41,7 +46,7 @@ class Workload:
         for topic in DESTINATIONS:
             self.repeat(0.05, partial(self.produce, topic))
         # The other topics are read only at the end, so their messages must survive every cut.
-        for topic in ("queue", "rejected", "ordered"):
+        for topic in ("queue", "rejected", "ordered", "stuck"):
             self.repeat(0.05, partial(self.consume, topic))
         self.repeat(0.03, self.produce_ordered)
         self.repeat(0.5, self.move)
@@ -101,6 +106,10 @@ class Workload:
             return
         ledger = self.ledgers[topic]
         leases = {m["receipt_handle"]: ledger.note_delivery((m["partition"], m["offset"]), m["payload"]["text"]) for m in body["messages"]}
+        if topic == "stuck" and not self.stopping.is_set():
+            places = {m["receipt_handle"]: (m["partition"], m["offset"]) for m in body["messages"]}
+            for handle in [handle for handle, number in leases.items() if number % STUCK_JOB_INTERVAL == 0]:
+                self.failing[leases.pop(handle)] = places[handle]
         if topic not in ("queue", "ordered"):
             self.request(
                 "POST", f"/topics/{topic}/ack:batch", {"mode": "reject" if topic == "rejected" else "ack", "handles": list(leases)}
@@ -115,7 +124,7 @@ class Workload:
         status, body = self.request("GET", "/cluster/moves")
         if status == 200 and not body["moves"]:
             move = {
-                "topic": random.choice(["single", "single", "queue"]),
+                "topic": random.choice(["single", "single", "queue", "stuck"]),
                 "partition": random.randrange(3),
                 "to": random.choice(self.nodes).name,
             }
@@ -145,10 +154,24 @@ class Workload:
     def has_status(self, topic: str, status: int) -> bool:
         return self.request("GET", f"/topics/{topic}")[0] == status
 
+    def count_stragglers(self) -> int:
+        """Returns the number of stuck jobs whose segments were freed."""
+        partitions: list[Any] = []
+
+        def has_read() -> bool:
+            status, body = self.request("GET", "/topics/stuck")
+            partitions[:] = body["partition_stats"] if status == 200 else []
+            return bool(partitions)
+
+        wait_for("the statistics of stuck", has_read)
+        return sum(offset < partitions[partition]["oldest_offset"] for partition, offset in self.failing.values())
+
     def finish(self) -> int:
         """Stops the clients, and checks all that was confirmed. Returns the number of those messages."""
         self.stop()
         self.check_clients()
+        self.stragglers = self.count_stragglers()
+        self.ledgers["stuck"].delivered -= self.failing.keys()
         for ledger in self.ledgers.values():
             try:
                 wait_for(f"the messages of {ledger.topic}", partial(self.has_delivered_all, ledger))
