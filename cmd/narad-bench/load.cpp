@@ -145,10 +145,21 @@ class NaradConsumer : public Client {
     if (parsed->status != 204) require_status(*parsed, 200);
     count_acked(parsed->acked);
     leased_ = read_messages(parsed->body, traffic_.ledger, handles_);
+    traffic_.received += leased_;
+    while (leased_ > 0 && traffic_.left.size() < traffic_.received / traffic_.leave_one_in)
+      leave_last();
     return true;
   }
 
  private:
+  void leave_last() {
+    const std::size_t quote = handles_.rfind('"', handles_.size() - 2);
+    traffic_.left.push_back(handles_.substr(quote + 1, handles_.size() - quote - 2));
+    handles_.resize(quote == 0 ? 0 : quote - 1);
+    --leased_;
+    ++traffic_.acked;
+  }
+
   static std::size_t successes_in(std::string_view body) {
     std::size_t count = 0;
     for (std::size_t at = 0; (at = body.find("status\":204", at)) != body.npos; ++at) ++count;

@@ -35,7 +35,11 @@ struct Traffic {
   std::uint64_t sent_max = kUnlimited;
   std::uint64_t ahead_max = kUnlimited;
   std::uint64_t keys = kUnlimited;  // the messages go round this many; 0: they have none
-  bool deduplicated = false;        // each single message has a deduplication id
+  // Consumers leave one in this many messages leased, and count it as acked.
+  std::uint64_t leave_one_in = kUnlimited;
+  std::uint64_t received = 0;
+  std::vector<std::string> left = {};  // their receipt handles
+  bool deduplicated = false;           // each single message has a deduplication id
   // If set, producers record the time of each request.
   std::vector<double>* latencies_ms = nullptr;
   // If set, producers record when they send each message, under its number.

@@ -227,6 +227,19 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
     }
   }
 
+  // Their segments were freed, so only their stand-ins have them.
+  void expect_stragglers() {
+    const json::value* stragglers = expected_.as_object().if_contains("stragglers");
+    if (stragglers == nullptr) return;
+    for (const json::value& stored : stragglers->as_array()) {
+      const json::value message = get("/v1/topics/stuck/consume");
+      for (const auto& [field, value] : stored.as_object()) EXPECT_EQ(message.at(field), value);
+      const json::value stats = get("/v1/topics/stuck").at("partition_stats").at(0);
+      EXPECT_LT(message.at("offset").as_int64(), stats.at("oldest_offset").as_int64());
+    }
+    EXPECT_EQ(admin("GET", "/v1/topics/stuck/consume").status, 204);
+  }
+
   // The stored lease still locks its key, and its handle still settles.
   void expect_ordered() {
     const json::value* ordered = expected_.as_object().if_contains("ordered");
@@ -317,6 +330,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
 
   expect_children();
   expect_retries();
+  expect_stragglers();
 
   const json::value& user = expected_.at("user");
   const std::string login = cat(text_of(user.at(0)), ":", text_of(user.at(1)));

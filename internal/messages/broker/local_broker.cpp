@@ -8,6 +8,7 @@
 #include "internal/messages/broker/dead_letter_room.h"
 #include "internal/storage/deduplication/deduplicator.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
+#include "internal/storage/partitions/adopted_position.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -158,8 +159,7 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   }
   NARAD_CO_TRY(const bool may, storage::may_serve(purpose, now));
   if (!may) co_return std::optional<storage::Pin>();
-  if (leases && assignment.remote.acked != Offset(0))
-    (void)pin->delivery->purge(assignment.remote.acked);
+  if (leases) storage::take_position_of_store(*pin.shared(), assignment.remote);
   if (purpose == Purpose::settle) note_consumer();
   if (purpose != Purpose::read) apply_settings(*pin->delivery, row.topic);
   co_return std::optional(std::move(pin));

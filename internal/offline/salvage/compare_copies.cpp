@@ -77,7 +77,7 @@ OwnerFiles::OwnerFiles(FileSystem& copy_fs, const Copy& copy, FileSystem& owner_
                      : owner.first),
       reader_(owner_fs, owner) {}
 
-// The owner accounts for a straggler if it does for the stand-in, or for the original.
+// That the owner has freed a straggler's original proves nothing: it may lack the stand-in.
 RecordVerdict OwnerFiles::verdict_on(const Record& record, bool only_in_store) {
   if (!record.stand_in) return verdict_at(record, only_in_store);
   Record stored = record;
@@ -85,8 +85,7 @@ RecordVerdict OwnerFiles::verdict_on(const Record& record, bool only_in_store) {
   const RecordVerdict verdict = verdict_at(stored, only_in_store);
   if (is_accounted_for(verdict)) return verdict;
   stored.number = record.stand_in->first.value();
-  const RecordVerdict original = verdict_at(stored, false);
-  return is_accounted_for(original) ? original : verdict;
+  return verdict_at(stored, false) == RecordVerdict::held ? RecordVerdict::held : verdict;
 }
 
 RecordVerdict OwnerFiles::verdict_at(const Record& record, bool only_in_store) {

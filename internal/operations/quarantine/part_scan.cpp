@@ -271,11 +271,10 @@ std::vector<CommitRecord> PartScan::classify(Batch& batch,
   std::vector<CommitRecord> stranded;
   for (salvage::Record& record : batch.records) {
     const auto offset = record.detached ? std::nullopt : std::optional(Offset(record.number));
+    // That the owner has freed a straggler's original proves nothing: it may lack the stand-in.
     const auto stored_at = offset && record.stand_in ? record.stand_in->own : offset;
     const RecordVerdict verdict = verdict_on(stored_at, stored_at && is_held(*stored_at));
-    // The owner accounts for a straggler if it does for the stand-in, or has freed the original.
-    if (is_accounted_for(verdict) ||
-        (stored_at != offset && is_accounted_for(verdict_on(offset, false)))) {
+    if (is_accounted_for(verdict)) {
       ++report.at_owner;
     } else if (offset && copy.acks && copy.acks->contains(*offset)) {
       ++report.acked;

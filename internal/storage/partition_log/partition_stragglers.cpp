@@ -98,7 +98,8 @@ LogExtent Partition::extent() const {
 }
 
 void Partition::note_freed(Offset end) {
-  noted_freed_ = std::max(noted_freed_, end);
+  if (end <= noted_freed_) return;
+  noted_freed_ = end;
   committed_.notify_all();
 }
 

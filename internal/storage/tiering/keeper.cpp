@@ -4,6 +4,7 @@
 #include <set>
 
 #include "internal/core/model/disks/store_errors.h"
+#include "internal/storage/partitions/adopted_position.h"
 #include "internal/storage/tiering/manifest.h"
 #include "internal/storage/tiering/stored_topic.h"
 #include "internal/storage/tiering/upload.h"
@@ -145,17 +146,11 @@ Task<Result<void>> Keeper::skip_forward(Place place) {
   const std::optional<Place> now = context_.here(place.id);
   if (!now || !now->same_log(place) || now->row().freeze_armed || !pin->log->accepts_commits())
     co_return ok();
-  const Offset acked = place.remote().acked;
-  // The records before the log's start must not count as expired without an ack.
-  pin->log->note_freed(std::min(acked, place.remote().start));
+  storage::take_position_of_store(*pin.shared(), place.remote());
   // Proof: the store has every record of the local log, which has taken no commit since.
   NARAD_CO_TRY(co_await pin->log->skip_remote_records());
   pin->end_at_open = pin->log->view()->hwm;
-  // Only a stored position lies beyond the start. A proof of freeing settles no straggler.
-  if (acked > place.remote().start) {
-    (void)pin->delivery->adopt({place.remote().start, {}}, {});
-    (void)pin->delivery->purge(acked);
-  }
+  storage::take_position_of_store(*pin.shared(), place.remote());  // the log now reaches it
   if (pin->role) pin->role->call_followers();
   NARAD_LOG_INFO(context_.env.log, "the log continues after its records in the object store",
                  {"partition", to_string(place.id)}, {"from", held.to}, {"to", pin->log->hwm()});
