@@ -14,6 +14,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
+// For a commit that must not be repeated, after its owner has been replaced.
+constexpr Nanos kLateResponseWait = 1s;
 constexpr Nanos kConfirmDeadline = 5s;
 constexpr Nanos kCatchUpRound = 500ms;
 constexpr Nanos kOwnerRetryInterval = 50ms;
@@ -450,7 +452,8 @@ Task<Result<CommitOutcome>> Broker::commit(TopicPartition partition, CommitBatch
     auto call =
         failovers_.while_owner(remote_->commit(owner, {partition, std::move(batch)},
                                                waits ? OwnerWatch::kDeadline : usual_deadline),
-                               owner, partition.topic, partition.partition, Errc::unreachable);
+                               owner, partition.topic, partition.partition, Errc::unreachable,
+                               waits ? kLateResponseWait : Nanos(0));
     return waits ? owners_.while_working(std::move(call), owner) : std::move(call);
   };
   auto committing = owner == node_id_ ? local_.commit(partition, std::move(batch)) : send();

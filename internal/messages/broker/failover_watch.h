@@ -30,13 +30,14 @@ class FailoverWatch {
 
   // Returns the result of `call`, which goes to `owner`. Cancels it and fails with `code` once that
   // node no longer owns the partition or, if none is named, any partition of the topic. The node
-  // may have acted on a cancelled call.
+  // may have acted on a cancelled call. `grace` lets a response arrive that is slower than the news
+  // of a hand-over.
   template <class T>
   Task<Result<T>> while_owner(Task<Result<T>> call, const std::string& owner,
                               const std::string& topic, std::optional<PartitionId> partition,
-                              Errc code) {
+                              Errc code, Nanos grace = Nanos(0)) {
     if (!is_replicated(topic)) return call;
-    return cancel_at_failover(std::move(call), watch({owner, topic, partition}), code);
+    return cancel_at_failover(std::move(call), watch({owner, topic, partition, grace}), code);
   }
 
  private:
@@ -44,14 +45,17 @@ class FailoverWatch {
     std::string node;
     std::string topic;
     std::optional<PartitionId> partition;
+    Nanos grace{0};
   };
   struct WatchedCall {
-    WatchedCall(Env& env, Callee to) : callee(std::move(to)), changed(env) {}
+    WatchedCall(Env& e, Callee to) : env(e), callee(std::move(to)), changed(e) {}
     void end() {
       ended = true;
       changed.notify_all();
     }
+    Env& env;
     const Callee callee;
+    bool answered = false;
     bool ended = false;  // it was answered, or its callee was replaced
     Event changed;
   };
@@ -66,6 +70,7 @@ class FailoverWatch {
   template <class T>
   static Task<T> answer_of(Task<T> call, WatchedPtr watched) {
     T answer = co_await std::move(call);
+    watched->answered = true;
     watched->end();
     co_return answer;
   }

@@ -477,7 +477,8 @@ Task<void> Owner::resign_while_hung() {
     if (!may_be_replaced_) break;
     if (!co_await context_.metastore.barrier(kRetryAfterFailure)) continue;
     may_be_replaced_ = false;
-    if (current() && core_.handing() == Handing::no) stored_leases_.unseal();
+    if (current() && core_.handing() == Handing::no && unknown_hand_overs_ == 0)
+      stored_leases_.unseal();
     context_.partitions.wake_topic(id_.topic);
     break;
   }

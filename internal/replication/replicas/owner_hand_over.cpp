@@ -45,7 +45,7 @@ Task<void> Owner::suspend_serving(Haste haste) {
 
 void Owner::resume_serving() {
   core_.set_handing(Handing::no);
-  if (current() && !may_be_replaced_) stored_leases_.unseal();
+  if (current() && !may_be_replaced_ && unknown_hand_overs_ == 0) stored_leases_.unseal();
   update();
   decide_.notify_all();
   progress_.notify_all();
@@ -85,6 +85,13 @@ Task<void> Owner::await_current_view() {
       {kOutcomeWaitMax, silence, silence / 16, [this] { return static_cast<bool>(current()); }});
 }
 
+// A node that leaves cannot wait for the outcome, and must not serve beside its successor either.
+Task<void> Owner::stay_sealed_until_known() {
+  co_await await_current_view();
+  --unknown_hand_overs_;
+  if (core_.handing() == Handing::no) resume_serving();
+}
+
 Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {
   Env& env = context_.env;
   co_await suspend_serving(leave ? Haste::urgent : Haste::none);
@@ -103,6 +110,10 @@ Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave
       const auto outcome =
           co_await with_timeout(env, context_.options.silence, std::move(proposal));
       if (!leave && (!outcome || !*outcome)) co_await await_current_view();
+      if (leave && (!outcome || (!*outcome && outcome->error().code() == Errc::unknown_outcome))) {
+        ++unknown_hand_overs_;
+        tasks_.spawn("replica owner: learn the outcome", stay_sealed_until_known());
+      }
       break;
     }
     (void)co_await progress_.wait_for((for_all.passed(env) ? deadline : for_all).left(env));

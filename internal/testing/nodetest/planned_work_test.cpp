@@ -190,6 +190,51 @@ TEST_F(PlannedWork, AHandOverMeetsACopyToAChild_TheChildHasItOnce) {
   EXPECT_EQ(received(child), numbers(0, 1));
 }
 
+TEST_F(PlannedWork, TheNewsOfAHandOverIsFasterThanAResponse_TheCopyIsConfirmed) {
+  ASSERT_TRUE(move_to(c, parent, 3));
+  set(parent, &metastore::TopicPatch::replication_factor, 2U);
+  wait_until([&] { return row(parent).in_sync.size() == 2 && !row(parent).moving(); });
+  produce(1);
+  const int follower = row(parent).is_follower("n1") ? 1 : 2, sender = 3 - follower;
+  ASSERT_NE(c.running(1).node.metastore().leader().node, "n3");
+  c.net.set_link(c.machine(3).id(), c.machine(sender).id(), {.latency_min = 700ms});
+  CommitBatch copy{.incarnation = parent.incarnation, .records = {}};
+  copy.records.push_back({Sequence(1), message_for(parent, PartitionId(0), "copy")});
+  std::optional<Result<CommitOutcome>> outcome;
+  const auto commit = [](dispatch::CommitTarget& broker, CommitBatch batch,
+                         decltype(outcome)& out) -> Task<void> {
+    out = co_await broker.commit({"orders", PartitionId(0)}, std::move(batch));
+  };
+  c.running(sender).tasks.spawn(
+      "copy",
+      commit(dynamic_cast<dispatch::CommitTarget&>(c.broker(sender)), std::move(copy), outcome));
+  wait_until([&] {
+    return c.running(3).node.partitions().find_open({"orders", PartitionId(0)})->log->hwm() ==
+           Offset(2);
+  });
+  order_move(c, parent, follower);
+  wait_until([&] { return outcome.has_value(); });
+  EXPECT_EQ(owner_of(c, parent), follower);
+  EXPECT_TRUE(outcome.value()) << outcome.value().error().text();
+}
+
+TEST_F(PlannedWork, AStoppingOwnerDoesNotKnowWhetherItHasHandedOver_ItConfirmsNoAck) {
+  replicate();
+  produce(1);
+  const api::LeasedMessage job = take(parent).at(0);
+  for (const int node : {1, 3}) {
+    sim::SimFs& disk = c.machine(node).disk();
+    disk.set_watch([&disk](sim::FsCall, const std::string& path) {
+      disk.faults.sync_latency = path.starts_with("/data/metastore") ? 3s : 0s;
+    });
+  }
+  const auto stopped = begin_stop(2);
+  c.sim.run_for(2200ms);
+  ASSERT_FALSE(*stopped);
+  EXPECT_FALSE(ack(2, job));
+  end_stop(2, stopped);
+}
+
 TEST_F(PlannedWork, AMoveOfOneCopyMeetsACopyToAChild_TheChildHasItOnce) {
   const Topic child = create_child("billing");
   copy_across([&] { produce(1); }, [&] { begin_move(); }, 8s);
