@@ -526,11 +526,12 @@ Result<void> raise_mark(FileSystem& fs, const std::string& directory,
 
 }  // namespace
 
-// Freeing must work on a full disk, so it goes on without the mark if the log has the stand-ins.
+// Without the mark, whoever reads the files would take the stragglers for settled. A mark that
+// stays too long only costs an opening.
 Result<void> SegmentedLog::note_stand_ins_end(Offset end) {
   if (end == stand_ins_end_) return ok();
   if (auto marked = mark_stand_ins(fs_, directory_, end); !marked)
-    return end <= hwm_ ? ok() : marked;
+    return end == Offset(0) ? ok() : marked;
   stand_ins_end_ = end;
   remake_view();
   return ok();

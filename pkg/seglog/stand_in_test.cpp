@@ -92,16 +92,16 @@ TEST(StandIns, Replica_HasTheSameChainAndLosesItsEndWithACut) {
   EXPECT_THAT(chained_offsets(*other, *follower->view()), ElementsAre(0));
 }
 
-TEST(StandIns, MarkCannotBeStored_OnlyALogThatLacksThemKeepsItsSegments) {
+TEST(StandIns, MarkCannotBeStored_OnlyAFreeingWithoutStragglersGoesOn) {
   auto fs = new_disk();
   auto log = SegmentedLog::open(*fs, options()).value();
   ASSERT_TRUE(append(*log, recs(1, 1, 3)));
   ASSERT_TRUE(log->seal());
   ASSERT_TRUE(append_stand_ins(*log, {1}));
   fs->fail_call(sim::FsCall::any, 1, true, ENOSPC, std::string(kStandInsSuffix));
-  EXPECT_FALSE(log->retain({.settled_below = Offset(3), .stand_ins_end = Offset(9)}));
+  EXPECT_FALSE(log->retain({.settled_below = Offset(3), .stand_ins_end = Offset(4)}));
   EXPECT_EQ(log->view()->oldest(), Offset(0));
-  EXPECT_TRUE(log->retain({.settled_below = Offset(3), .stand_ins_end = Offset(4)}));
+  EXPECT_TRUE(log->retain({.settled_below = Offset(3), .stand_ins_end = Offset(0)}));
   EXPECT_EQ(log->view()->oldest(), Offset(3));
 }
 

@@ -55,6 +55,9 @@ Task<Result<int>> give_up_objects(Session& s) {
   for (const Fields& range :
        Fields(answer.root()).objects("offsets").value_or(std::vector<Fields>()))
     lines.push_back(cat(accepted ? "gave up " : "would give up ", offsets_text(range)));
+  if (const std::uint64_t older = Fields(answer.root()).count("older_lost_below"); older > 0)
+    lines.push_back(
+        cat("also lost: any unsettled message below offset ", older, " whose copy was among them"));
   print_store_result(s, answer,
                      lines.empty() ? "No object is missing. Name a damaged one with --offset.\n"
                                    : together(lines));

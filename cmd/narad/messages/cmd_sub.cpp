@@ -488,8 +488,8 @@ Task<Result<int>> run_replay(Session& s) {
     printer.print(*message.value());
   }
   if (skipped > 0)
-    complain(s.terminal,
-             cat("notice: skipped ", skipped, " offset(s) that have expired or cannot be read"));
+    complain(s.terminal, cat("notice: skipped ", skipped,
+                             " offset(s) that have expired, hold no message or cannot be read"));
   s.terminal.err(cat(printer.count(), " message(s) replayed from p", partition, " [", range.from,
                      ", ", range.to, ")\n"));
   co_return 0;
@@ -557,26 +557,29 @@ CommandSpec sub_command() {
 
 CommandSpec replay_command() {
   using enum FlagKind;
-  return {.name = "replay",
-          .operands = "TOPIC",
-          .operands_min = 1,
-          .operands_max = 1,
-          .summary = "Print a range of messages from a partition",
-          .details =
-              "Reads stored messages by offset, whether or not they were acked. Consumers are not "
-              "affected. Offsets that have expired or cannot be read are skipped, and counted.\n\n"
-              "  narad replay orders --partition 0 --from 100 --to 200",
-          .flags = {{"partition", 0, integer, "-1", "N", "partition to read (required)", kNone,
-                     kPartitionMax},
-                    {"from", 0, integer, "-1", "OFFSET",
-                     "first offset to read (-1 or omitted = the oldest stored message)", kNone},
-                    {"to", 0, integer, "-1", "OFFSET",
-                     "stop before this offset (-1 or omitted = the current end of the partition)",
-                     kNone},
-                    kRaw,
-                    kMessageOutput},
-          .connects = true,
-          .run = replay};
+  return {
+      .name = "replay",
+      .operands = "TOPIC",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "Print a range of messages from a partition",
+      .details =
+          "Reads stored messages by offset, whether or not they were acked. Consumers are not "
+          "affected. Offsets that have expired, were freed or cannot be read are skipped, and "
+          "counted. Freeing can leave unsettled messages before the oldest segment; narad topic "
+          "peek lists their offsets.\n\n"
+          "  narad replay orders --partition 0 --from 100 --to 200",
+      .flags = {{"partition", 0, integer, "-1", "N", "partition to read (required)", kNone,
+                 kPartitionMax},
+                {"from", 0, integer, "-1", "OFFSET",
+                 "first offset to read (-1 or omitted = the start of the oldest segment)", kNone},
+                {"to", 0, integer, "-1", "OFFSET",
+                 "stop before this offset (-1 or omitted = the current end of the partition)",
+                 kNone},
+                kRaw,
+                kMessageOutput},
+      .connects = true,
+      .run = replay};
 }
 
 }  // namespace narad::cli

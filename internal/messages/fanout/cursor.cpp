@@ -76,6 +76,11 @@ bool Cursor::over() const {
 
 std::optional<std::uint64_t> Cursor::lag() const {
   if (!progress_) return std::nullopt;
+  absent_ = parent_->count_absent(progress_->next()).value_or(absent_);
+  return offsets_ahead() - std::min(absent_, offsets_ahead());
+}
+
+std::uint64_t Cursor::offsets_ahead() const {
   return std::max(parent_->hwm(), progress_->next()).minus(progress_->next());
 }
 
@@ -218,7 +223,7 @@ Task<void> Cursor::wait_for_records() {
     (void)co_await wake_.wait_for(std::min(left + kDueLinger, kSleepMax));
   }
   // Records that arrived while the last batch was being committed have already waited that long.
-  while (!over() && tail_at_ && *lag() < limits_.records &&
+  while (!over() && tail_at_ && offsets_ahead() < limits_.records &&
          parent_->committed_bytes() - tail_bytes_ < limits_.bytes) {
     const Nanos left = *tail_at_ + shared_.options.linger - env_.clock.mono();
     if (left <= 0ns) co_return;

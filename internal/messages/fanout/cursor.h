@@ -75,6 +75,7 @@ class Cursor {
 
   // Whether the cursor has to end. Check it after every suspension, before sending anything.
   bool over() const;
+  std::uint64_t offsets_ahead() const;  // REQUIRES: `progress_` is set
   Task<Result<void>> begin();
   Task<Result<Offset>> find_start();
   Task<Result<LinkRecords>> read_records(std::string directory);
@@ -101,6 +102,7 @@ class Cursor {
   Env& env_;
   const CursorSpec spec_;
   const std::shared_ptr<ParentLog> parent_;
+  mutable std::uint64_t absent_ = 0;  // of the offsets ahead, when the parent was last open
   bool stopped_ = false;
   Event wake_;  // ends a sleep
 

@@ -70,6 +70,15 @@ void ParentLog::opened(const storage::OpenPartition& partition) {
   tasks_.spawn("fan-out: follow a log", follow(shared_from_this(), log_));
 }
 
+std::optional<std::uint64_t> ParentLog::count_absent(Offset next) const {
+  if (!log_ || !log_->knows_stragglers()) return std::nullopt;
+  std::uint64_t count = 0;
+  const Offset from = next < log_->first_segment().base ? Offset(0) : next;
+  for (const LostRecords& absent : log_->absent_from(from))
+    count += absent.to.minus(std::clamp(next, absent.from, absent.to));
+  return count;
+}
+
 Task<void> ParentLog::follow(std::shared_ptr<ParentLog> self, std::shared_ptr<Partition> log) {
   std::uint64_t counted = 0;
   while (self->log_ == log) {

@@ -44,6 +44,8 @@ class ParentLog : public std::enable_shared_from_this<ParentLog> {
 
   const OwnedPartition& partition() const { return partition_; }
   Offset hwm() const { return log_ ? log_->hwm() : hwm_; }
+  // Returns how many offsets from `next` on hold no message, or nullopt while that is not known.
+  std::optional<std::uint64_t> count_absent(Offset next) const;
   // The high watermark before the commits of the first opening that this object saw. A stored
   // cursor above it refers to records that the log has lost, and whose offsets are used again.
   Offset first_hwm() const { return first_hwm_.value_or(Offset(0)); }

@@ -355,6 +355,12 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   }
   schedule_next_visit(visit, terms, entry);
   entry.held = plan.held;
+  // An operator knows a message by its own offset.
+  if (const auto& owned = visit.found.owned) {
+    if (const auto* stand_in = owned->log->stand_ins().with_own_offset(plan.held.offset);
+        stand_in != nullptr && plan.held.by != HeldSpace::By::unreadable)
+      entry.held.offset = stand_in->first;
+  }
   entry.kept_bytes = plan.kept_bytes;
   co_return visit;
 }
@@ -438,7 +444,7 @@ Task<Result<bool>> Freer::carry_out(Visit& visit, Entry& entry) {
   const bool follower_lags = entry.lagging < visit.found.log.settled_below;
   NARAD_CO_TRY(const storage::Pin pin,
                co_await uses_.partitions.open(id, entry.incarnation, storage::OpenFor::read));
-  if (!pin->log->knows_stragglers()) {
+  if (!pin->log->knows_stragglers() && !visit.frees() && !visit.plan.seal) {
     NARAD_CO_TRY(co_await pin->log->await_stragglers(Deadline::after(env_, kBarrierWait)));
     co_return true;
   }
@@ -601,6 +607,9 @@ Task<Result<void>> Freer::write_stand_ins(const Visit& visit, Entry& entry) {
   if (!committed)
     co_return Error(Errc::unavailable, "the copies of unsettled messages are not committed yet");
   NARAD_CO_TRY(const Partition::StandIns copied, *committed);
+  // No consumer reads a message that waits, so its loss would stay unknown and hold the log.
+  for (const LostRecords& lost : copied.lost)
+    owned.delivery->skip_unreadable({{lost.from, lost.to}});
   if (copied.records == 0)
     co_return Error(Errc::unavailable, "its oldest unsettled messages cannot be read");
   entry.carried_bytes = copied.bytes / copied.records;

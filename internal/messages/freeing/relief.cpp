@@ -61,7 +61,7 @@ std::string why_held(const HeldSpace& held, const TopicPartition& id, std::strin
     case HeldSpace::By::window:
       return text("the deduplication window holds them", "wait until it has passed");
     case HeldSpace::By::failure:
-      return text("the owner fails to free them", "bring its replicas back");
+      return text("the owner fails to free them", "correct the cause of its error");
   }
   return ", and `narad cluster doctor` says what holds them";
 }

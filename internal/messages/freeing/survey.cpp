@@ -148,8 +148,8 @@ Result<std::vector<Piece>> read_pieces(FileSystem& fs, const std::string& path,
 }  // namespace
 
 delivery::ConsumerPositions places_in(Partition& log, const delivery::ConsumerPositions& settled) {
-  // Until then, nothing shows which segments the stragglers need.
-  if (!log.knows_stragglers()) return {};
+  // Until then, a straggler holds every segment, because no place is below its message's offset.
+  if (!log.knows_stragglers()) return settled;
   return by_place(settled, log.stand_ins());
 }
 

@@ -199,7 +199,8 @@ void check_held(const QueueFacts& q, Collector& out) {
     case HeldSpace::By::failure:
       add("Owners cannot free finished work.",
           "An owner needs a quorum, and in-sync replicas that can store its acks and its copies of "
-          "unsettled messages. Bring the nodes back, or mend the named cause.",
+          "unsettled messages. It must also be able to read those copies, which may be in the "
+          "object store. Correct the named cause.",
           cat("a failure on ", q.held_on, " (", q.held.detail, ')'));
       break;
     case HeldSpace::By::child:

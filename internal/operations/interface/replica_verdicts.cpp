@@ -125,8 +125,8 @@ PromotionVerdict judge_promotion(const Assignment& row, const ReplicaSurvey& sur
   return verdict;
 }
 
-Offset stragglers_outside_store(const metastore::State& state, const TopicPartition& id,
-                                const RemoteLog& remote) {
+Offset tiered_stragglers_below(const metastore::State& state, const TopicPartition& id,
+                               const RemoteLog& remote) {
   const metastore::TopicRow* row = state.topics.find(id.topic);
   const bool frees = row != nullptr && row->topic.freed_after_ms();
   return frees && state.feature_level >= kStragglersFeatureLevel ? remote.start : Offset(0);

@@ -298,9 +298,10 @@ Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& ca
   const auto role = pin ? role_of(*pin) : nullptr;
   if (role != nullptr && role->copied_in == call.to.epoch && own.end.segment >= call.oldest)
     co_return pin;
-  const bool in_doubt = needed.step == Step::replace_expired &&
-                        std::min(needed.at.offset, view->hwm) > call.settled_below &&
-                        !co_await has_expired_here(context_, (*pin)->log, needed.at.offset);
+  const bool in_doubt =
+      needed.step == Step::replace_expired &&
+      (std::min(needed.at.offset, view->hwm) > call.settled_below || call.lacks_stand_ins) &&
+      !co_await has_expired_here(context_, (*pin)->log, needed.at.offset);
   pin.reset();
 
   NARAD_CO_TRY(const Row row, check(caller, call.to));

@@ -14,6 +14,7 @@ constexpr int kHasLeases = 8;
 constexpr int kAsksLeases = 16;
 constexpr int kHasSettled = 32;
 constexpr int kHasStandIns = 64;
+constexpr int kLacksStandIns = 128;
 // Of a state that has `lacks_older_than`, which needs feature level 14.
 constexpr std::uint8_t kStateVersionWithStragglers = 2;
 
@@ -129,7 +130,8 @@ std::string encode(const AppendCall& call) {
       (call.asks_consumers ? kAsksConsumers : 0) | (call.stores_consumers ? kStoresConsumers : 0) |
       (call.chunk_age_ms != 0 ? kHasChunkAge : 0) | (call.leases ? kHasLeases : 0) |
       (call.asks_leases ? kAsksLeases : 0) | (call.settled_below != Offset(0) ? kHasSettled : 0) |
-      (call.stand_ins_end != Offset(0) ? kHasStandIns : 0);
+      (call.stand_ins_end != Offset(0) ? kHasStandIns : 0) |
+      (call.lacks_stand_ins ? kLacksStandIns : 0);
   Bytes last;
   if (flags != 0) ByteWriter(last).u8(static_cast<std::uint8_t>(flags));
   if (call.chunk_age_ms != 0) ByteWriter(last).varint(call.chunk_age_ms);
@@ -180,6 +182,7 @@ Result<AppendCall> decode_append(std::string_view body) {
     call.leases = delivery::LeaseUpdate{{in.varint(), in.varint()}, in.varint(), read_text(in)};
   if ((flags & kHasSettled) != 0) call.settled_below = Offset(in.varint());
   if ((flags & kHasStandIns) != 0) call.stand_ins_end = Offset(in.varint());
+  call.lacks_stand_ins = (flags & kLacksStandIns) != 0;
   if (call.settled_below > call.oldest) in.fail();
   const bool own_epoch_last = call.markers.empty() || call.markers.back().epoch == call.to.epoch;
   if (call.to.epoch == RaftIndex(0) || call.log == LogId(0) || !own_epoch_last) in.fail();

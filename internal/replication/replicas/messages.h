@@ -76,9 +76,10 @@ struct AppendCall {
   // In every call of a partition with a journal of leases. It has no bytes unless the follower
   // lacks some.
   std::optional<delivery::LeaseUpdate> leases = {};
-  bool asks_leases = false;  // the follower is to return a journal that is later than `leases`
-  Offset settled_below{0};   // the owner has freed these records; never above `oldest`
-  Offset stand_ins_end{0};   // seglog::LogView::stand_ins_end
+  bool asks_leases = false;      // the follower is to return a journal that is later than `leases`
+  Offset settled_below{0};       // the owner has freed these records; never above `oldest`
+  Offset stand_ins_end{0};       // seglog::LogView::stand_ins_end
+  bool lacks_stand_ins = false;  // so some records below `settled_below` are lost
 };
 
 std::string encode(const ReplicaRef& ref);

@@ -95,6 +95,7 @@ OwnLog Owner::own_log() const {
   OwnLog own{log_->view()->end(), log_->hwm(), log_->accepts_commits()};
   if (!recent_.empty() && recent_.back().from == own.end) own.syncing_end = recent_.back().to();
   own.has_captured = has_captured_;
+  own.may_lack_stand_ins = log_->may_lack_stand_ins();
   if (leases_.is_awaited()) {
     const std::uint64_t epoch = core_.epoch().value_or(RaftIndex(0)).value();
     own.leases = leases_.written_in(epoch);

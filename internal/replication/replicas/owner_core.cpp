@@ -217,6 +217,7 @@ void OwnerCore::describe_log(AppendCall& call, const seglog::LogView& view,
   call.oldest = view.oldest();
   call.settled_below = std::min(view.settled_below, call.oldest);
   call.stand_ins_end = view.stand_ins_end;
+  call.lacks_stand_ins = log.may_lack_stand_ins || view.lacks_stand_ins();
   call.committed = log.committed;
   call.end = log.sent_end().offset;
 }

@@ -27,6 +27,7 @@ struct OwnLog {
   // The same two, if the last write is being synced. Followers are sent it, but it commits nothing.
   std::optional<seglog::Position> syncing_end = {};
   std::optional<std::uint64_t> syncing_leases = {};
+  bool may_lack_stand_ins = false;
   bool has_captured = true;  // set_consumers() has been called, if there is any state
 
   seglog::Position sent_end() const { return syncing_end.value_or(end); }

@@ -459,6 +459,12 @@ ConsumerPositions Delivery::settled() {
   return state_->table.settled();
 }
 
+void Delivery::skip_unreadable(const std::vector<OffsetRun>& runs) {
+  if (state_->closing) return;
+  state_->skip_lost({}, runs);
+  state_->offer();
+}
+
 Offset Delivery::next_unsettled(Offset at) const { return state_->table.next_unsettled(at); }
 
 DeliveryHistory Delivery::history(HistoryScope scope) const {

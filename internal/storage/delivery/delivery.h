@@ -301,6 +301,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   ConsumerPositions positions() const;
   // The same for freeing: unreadable records and all known absent offsets count as settled.
   ConsumerPositions settled();
+  // Reports and skips records that another reader has found unreadable, unless they are leased.
+  void skip_unreadable(const std::vector<OffsetRun>& runs);
   // Returns the first offset from `at` on that is not settled.
   Offset next_unsettled(Offset at) const;
   // Holds at most what the feature level allows, whatever the `scope`.

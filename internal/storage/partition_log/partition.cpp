@@ -406,7 +406,7 @@ Task<void> Partition::commit_group() {
 bool Partition::is_segment_full(std::size_t more_bytes) const {
   return options_.segment_bytes_max < options_.knobs.segment_bytes &&
          view_->active.bytes + more_bytes > options_.segment_bytes_max &&
-         options_.may_have_stragglers && options_.may_have_stragglers();
+         options_.has_small_segments && options_.has_small_segments();
 }
 
 Task<Result<void>> Partition::send_and_sync() {

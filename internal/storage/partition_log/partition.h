@@ -127,8 +127,8 @@ struct PartitionOptions {
   DiskTimer timed;  // may be empty
   // Returns whether an active segment with a record from that time takes no more. May be empty.
   std::function<bool(UnixMillis active_since)> segment_is_old;
-  // Whether the feature level allows stand-ins. May be empty.
-  std::function<bool()> may_have_stragglers;
+  // Whether the feature level allows `segment_bytes_max`. May be empty.
+  std::function<bool()> has_small_segments;
   // Where it does, segments roll at this size if that is less than the knob's.
   std::uint64_t segment_bytes_max = UINT64_MAX;
   ClockGuard* clock = nullptr;           // may be null; must outlive the partition's close()
@@ -237,6 +237,7 @@ class Partition {
   void note_freed(Offset end);
   struct StandIns {
     std::uint64_t records = 0, bytes = 0;
+    std::vector<LostRecords> lost = {};
   };
   // Commits stand-ins for the first of these messages, up to about `bytes_max`. It leaves out those
   // that cannot be read. REQUIRES: the offsets ascend, and are below hwm(). Errors: those of read()
@@ -375,7 +376,6 @@ class Partition {
   FirstSegment first_segment_in(const std::optional<RemoteRange>& remote) const {
     return {remote ? std::min(remote->start, hwm()) : view_->oldest()};
   }
-  bool may_have_freed_stragglers(const RemoteRange& remote) const;
   bool knows_stragglers_in(const std::optional<RemoteRange>& remote) const;
   bool has_unread_stand_ins(FirstSegment first) const;
   // Whether segments have expired since the freeing that left stragglers, and so have those.

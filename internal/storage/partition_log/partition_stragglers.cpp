@@ -20,6 +20,9 @@ constexpr Nanos kIndexPoll = std::chrono::milliseconds(100);
 // Stragglers may be scattered, and each of these reads may need the disk.
 constexpr int kPlacesOfReadMax = 64;
 
+// The feature level does not tell: a restored cluster may have a lower one than its objects.
+bool may_have_freed_stragglers(const RemoteRange& remote) { return remote.start > Offset(0); }
+
 }  // namespace
 
 // It counts against the budget of the record caches, which give way to it.
@@ -56,10 +59,6 @@ bool Partition::has_unread_stand_ins(FirstSegment first) const {
   if (stragglers_) return !stragglers_->is_read;
   return view_->stand_ins_end > first.base ||
          (view_->last_stand_ins && view_->last_stand_ins->offset >= first.base);
-}
-
-bool Partition::may_have_freed_stragglers(const RemoteRange& remote) const {
-  return remote.start > Offset(0) && options_.may_have_stragglers && options_.may_have_stragglers();
 }
 
 bool Partition::knows_stragglers_in(const std::optional<RemoteRange>& remote) const {
@@ -288,6 +287,8 @@ Task<Result<Partition::StandIns>> Partition::commit_stand_ins(std::vector<Offset
   CommitBatch batch{.incarnation = incarnation(), .records = {}};
   seglog::StandInTable table;
   StandIns copied;
+  // A segment that is larger than the others would need more room when it is copied again.
+  bytes_max = std::min<std::uint64_t>(bytes_max, options_.segment_bytes_max);
   for (auto next = messages.begin(); next != messages.end() && copied.bytes < bytes_max;) {
     std::size_t run = 1;
     while (next + static_cast<std::ptrdiff_t>(run) != messages.end() &&
@@ -315,6 +316,7 @@ Task<Result<Partition::StandIns>> Partition::commit_stand_ins(std::vector<Offset
                                                    std::move(record.payload), record.id,
                                                    std::move(record.attributes)})});
     }
+    std::ranges::copy(read.lost, std::back_inserter(copied.lost));
     next = std::lower_bound(next, messages.end(), read.next);
   }
   if (!knows_stragglers() || (stragglers_ && !stragglers_->uncommitted.empty()))

@@ -528,7 +528,7 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   options.times_may_fall = [this] {
     return metastore_.view()->feature_level >= kMachineFaultsFeatureLevel;
   };
-  options.may_have_stragglers = [this] {
+  options.has_small_segments = [this] {
     return metastore_.view()->feature_level >= kStragglersFeatureLevel;
   };
   if (options_.segment_is_old)

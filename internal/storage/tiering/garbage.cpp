@@ -1,6 +1,7 @@
 #include "internal/storage/tiering/garbage.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "internal/core/model/feature_level.h"
 #include "internal/storage/tiering/format/settled.h"
@@ -27,14 +28,33 @@ Task<void> Garbage::remove_expired() {
       if (!is_due || start == Offset(0) || proven == RaftIndex(0) ||
           !context_.reconciler.is_done(*place) || context_.is_backing_off("expiry", to_string(id)))
         continue;
-      const Result<void> outcome = co_await clean_partition(*place, start);
+      const Result<Offset> end = co_await start_without_stragglers(*place, start, cleaned);
+      if (end && end.value() == Offset(0)) continue;
+      Result<void> outcome = ok();
+      if (!end) outcome = end.error();
+      if (end) outcome = co_await clean_partition(*place, end.value());
       context_.report_attempt("expiry", to_string(id), outcome);
       if (!outcome) continue;
-      cleaned.start = start;
+      cleaned.start = end.value();
       cleaned.kept_fork = remote.keeps_fork();
       cleaned.at = context_.env.clock.mono();
     }
   }
+}
+
+// While space is short, a log's start rises before the stand-ins are uploaded.
+Task<Result<Offset>> Garbage::start_without_stragglers(Place place, Offset start,
+                                                       Cleaned& cleaned) {
+  if (!place.row().used) co_return start;
+  NARAD_CO_TRY(const LocalLog local, co_await context_.logs.look(place));
+  const RemoteLog& remote = place.remote();
+  if (local.view->stand_ins_end <= remote.end) co_return start;
+  // A busy log always has later stand-ins, so an earlier start waits only for its own.
+  const bool is_freed = cleaned.stand_ins_end <= remote.start;
+  if (!is_freed && cleaned.stand_ins_end > remote.end) co_return Offset(0);
+  cleaned.stand_ins_end = local.view->stand_ins_end;
+  const Offset earlier = std::exchange(cleaned.waiting_start, start);
+  co_return is_freed ? Offset(0) : earlier;
 }
 
 Task<Result<void>> Garbage::clean_partition(Place place, Offset start) {

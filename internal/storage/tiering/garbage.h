@@ -24,9 +24,14 @@ class Garbage {
   struct Cleaned {
     OffsetHistory starts;
     Offset start{0};  // below which it was last cleaned
+    // The objects below the first may go once the stand-ins up to the second are uploaded.
+    Offset waiting_start{0}, stand_ins_end{0};
     bool kept_fork = false;
     Nanos at{0};
   };
+  // Returns the offset up to `start` below which no object has the store's only copy of an
+  // unsettled message.
+  Task<Result<Offset>> start_without_stragglers(Place place, Offset start, Cleaned& cleaned);
   Task<Result<void>> clean_partition(Place place, Offset start);
   // Stores the SettledProof for `start`, if the partition frees its messages. Returns the keys of
   // the proofs that this replaces.

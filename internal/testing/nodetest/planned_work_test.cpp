@@ -196,26 +196,32 @@ TEST_F(PlannedWork, TheNewsOfAHandOverIsFasterThanAResponse_TheCopyIsConfirmed) 
   wait_until([&] { return row(parent).in_sync.size() == 2 && !row(parent).moving(); });
   produce(1);
   const int follower = row(parent).is_follower("n1") ? 1 : 2, sender = 3 - follower;
-  ASSERT_NE(c.running(1).node.metastore().leader().node, "n3");
-  c.net.set_link(c.machine(3).id(), c.machine(sender).id(), {.latency_min = 700ms});
-  CommitBatch copy{.incarnation = parent.incarnation, .records = {}};
-  copy.records.push_back({Sequence(1), message_for(parent, PartitionId(0), "copy")});
-  std::optional<Result<CommitOutcome>> outcome;
-  const auto commit = [](dispatch::CommitTarget& broker, CommitBatch batch,
-                         decltype(outcome)& out) -> Task<void> {
-    out = co_await broker.commit({"orders", PartitionId(0)}, std::move(batch));
+  const auto leader = [&] {
+    return c.running(follower).node.metastore().leader().node.back() - '0';
   };
-  c.running(sender).tasks.spawn(
-      "copy",
-      commit(dynamic_cast<dispatch::CommitTarget&>(c.broker(sender)), std::move(copy), outcome));
-  wait_until([&] {
-    return c.running(3).node.partitions().find_open({"orders", PartitionId(0)})->log->hwm() ==
-           Offset(2);
-  });
-  order_move(c, parent, follower);
-  wait_until([&] { return outcome.has_value(); });
+  while (leader() != follower) restart(leader(), true);
+  wait_until([&] { return row(parent).in_sync.size() == 2 && !row(parent).moving(); });
+  ASSERT_TRUE(owner_of(c, parent) == 3 || move_to(c, parent, 3));
+  c.sim.run_for(5s);
+  ASSERT_THAT(take(parent), SizeIs(1));  // the hand-over waits for its ack, and commits meanwhile
+  c.net.set_link(c.machine(3).id(), c.machine(sender).id(), {.latency_min = 100ms});
+  const auto unanswered = std::make_shared<int>(0);
+  const auto commit = [](dispatch::CommitTarget& target, CommitBatch batch,
+                         std::shared_ptr<int> count) -> Task<void> {
+    const auto outcome = co_await target.commit({"orders", PartitionId(0)}, std::move(batch));
+    if (!outcome && outcome.error().code() == Errc::unreachable) ++*count;
+  };
+  const std::string to = cat('n', follower);
+  ASSERT_TRUE(c.on(follower, c.admin(follower).start_move({{"orders", PartitionId(0)}, to, {}})));
+  for (int i = 0; i < 100; ++i, c.sim.run_for(20ms)) {
+    CommitBatch copy{.incarnation = parent.incarnation, .records = {}};
+    copy.records.push_back({Sequence(1), message_for(parent, PartitionId(0), "copy")});
+    auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(sender));
+    c.running(sender).tasks.spawn("copy", commit(target, std::move(copy), unanswered));
+  }
+  c.sim.run_for(2s);
   EXPECT_EQ(owner_of(c, parent), follower);
-  EXPECT_TRUE(outcome.value()) << outcome.value().error().text();
+  EXPECT_EQ(*unanswered, 0);
 }
 
 TEST_F(PlannedWork, AStoppingOwnerDoesNotKnowWhetherItHasHandedOver_ItConfirmsNoAck) {

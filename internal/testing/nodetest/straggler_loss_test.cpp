@@ -64,6 +64,20 @@ TEST_F(LostStragglers, DamageToTheHeaderTheTableOrTheRecord_IsReportedAndHoldsIt
   }
 }
 
+TEST_F(LostStragglers, DamagedStandInOfAMessageThatWaits_IsReportedAndCanBeGivenUp) {
+  begin_freeing(1);
+  fail_one();
+  leave_behind();
+  const seglog::Position at = owned()->log->view()->last_stand_ins.value();
+  restart(1, true, [&] { damage(1, at, 300); });
+  finish_jobs(3);
+  c.sim.run_for(1min);
+  EXPECT_EQ(count_in_logs(kSkippedAsUnreadable), 1U);
+  ASSERT_TRUE(remove_mark(1, at.offset));
+  c.sim.run_for(11min);
+  EXPECT_GT(files(1).oldest(), at.offset);
+}
+
 TEST_F(LostStragglers, DamageThatAReplicaCanRepair_LosesNothing) {
   begin_freeing(3);
   replicate();
@@ -101,6 +115,7 @@ TEST_F(LostStragglers, NewOwnerDoesNotKnowThatTheStandInIsCommitted_ItWaitsForTh
   for (int node = 1; node <= 3; ++node) c.machine(node).kill(sim::Machine::Kill::power_cut);
   for (int node = 1; node <= 3; ++node) {
     remove_consumer_state(node);
+    ASSERT_TRUE(c.machine(node).disk().remove(join_path(kFreedDirectory, seglog::kHwmName)));
     c.machine(node).boot();
   }
   wait_until([&] { return c.all_ready(); });
@@ -236,6 +251,45 @@ TEST_F(TieredStraggler, BackupIsOlderThanItsStandIn_TheProofOfFreeingDoesNotSett
   sim.run_for(10s);
   EXPECT_FALSE(row().remote.keeps_fork());
   EXPECT_THAT(consume_all(*this, 1, topic), Contains(straggler));
+}
+
+TEST_F(TieredStraggler, SpaceIsShort_ItsObjectStaysUntilItsStandInIsUploaded) {
+  begin();
+  const std::string first = objects().front();
+  bucket.faults.full = true;
+  metastore::TopicPatch patch;
+  patch.max_size_bytes = 50;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
+  bucket.faults.full = false;
+  const auto is_uploaded = [&] {
+    const auto open = running(row().owner_node[1] - '0').node.partitions().find_open(id);
+    return open && open->log->view()->stand_ins_end <= row().remote.end;
+  };
+  ASSERT_FALSE(is_uploaded());
+  ASSERT_TRUE(sim.run_until([&] { return !bucket.objects.contains(first); }, 10min) ==
+              is_uploaded());
+  patch.max_size_bytes = 0;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  upload_more();
+  EXPECT_TRUE(sim.run_until([&] { return !bucket.objects.contains(first); }, 10min));
+  EXPECT_TRUE(is_uploaded());
+}
+
+TEST_F(TieredStraggler, StoreIsDownAfterAFailover_FreeingGoesOnOnceItIsPurged) {
+  begin();
+  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
+  upload_more();
+  s3.kill(sim::Machine::Kill::process_exit);
+  kill(2);
+  sim.run_for(1min);
+  produce(60);
+  const Offset start = row().remote.start;
+  const auto open = running(row().owner_node[1] - '0').node.partitions().find_open(id);
+  ASSERT_FALSE(open->log->knows_stragglers());
+  ASSERT_TRUE(open->delivery->purge(open->log->hwm()));
+  sim.run_for(1min);
+  EXPECT_GT(row().remote.start, start);
 }
 
 TEST_F(TieredStraggler, StoreIsDownAfterAFailover_ItIsKeptUntilTheStoreReturns) {

@@ -125,6 +125,25 @@ TEST_F(Stragglers, ChildFromTheEarliestMessage_GetsEachOnceAlsoFromAClosedParent
   EXPECT_EQ(count_in_logs("fan-out skipped records that had expired or were unreadable"), 0U);
 }
 
+TEST_F(Stragglers, LagOfAChild_CountsThemAndNotTheFreedOffsets) {
+  begin_freeing(1);
+  fail_one();
+  finish_jobs(1);
+  fail_one();
+  leave_behind();
+  const Offset kept = files(1).oldest();
+  metastore::ChildSpec spec{topic_spec("later", 1), link(3'600'000)};
+  spec.link.from = metastore::CopyFrom::earliest;
+  ASSERT_TRUE(c.on(1, c.broker(1).create_child(std::move(spec))));
+  c.sim.run_for(10s);
+  const auto lag = c.on(1, c.running(1).node.backlogs().summarize(
+                               {row_of(c.broker(1).view()->topics.find("later")->topic)}))
+                       .topics.at(0)
+                       .in_parent;
+  EXPECT_EQ(lag.value().messages, files(1).hwm.minus(kept))
+      << "each stand-in counts for its message";
+}
+
 TEST_F(Stragglers, OfAFanoutOnlyParent_StayIfNoChildGetsThem) {
   begin_freeing(1);
   fail_one();
@@ -296,6 +315,23 @@ TEST_F(Stragglers, SmallDisk_HasSmallSegments) {
   const seglog::LogViewPtr view = owned()->log->view();
   ASSERT_THAT(*view->sealed, SizeIs(4));
   EXPECT_LE(view->sealed->front().bytes, 128U << 10);
+}
+
+TEST_F(Stragglers, ManyOnASmallDisk_GoIntoSmallSegmentsToo) {
+  c.machine(1).disk().faults.capacity_bytes = 32 << 20;
+  begin(1);
+  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  padding = 50'000;
+  for (int i = 0; i < 30; ++i) fail_one();
+  for (int i = 0; i < 40; ++i) {
+    produce(4);
+    ack_all();
+  }
+  c.sim.run_for(1min);
+  const seglog::LogViewPtr view = owned()->log->view();
+  ASSERT_GT(view->oldest(), Offset(30));
+  EXPECT_GE(view->sealed->size(), 4U);
+  EXPECT_THAT(offsets(), SizeIs(30));
 }
 
 TEST_F(Stragglers, DeadLettersOnANearlyFullDisk_LeaveRoomAndArriveInSmallBatches) {

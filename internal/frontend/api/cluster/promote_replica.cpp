@@ -85,7 +85,7 @@ Task<http::Response> promote_replica(Context& context, http::Request request) {
   // A replica of a tiered log removes segments as the metastore says, without its owner's marks.
   if (verdict.lost_at_least > 0 || !verdict.unchecked.empty()) {
     verdict.older_lost_below = std::max(
-        verdict.older_lost_below, operations::stragglers_outside_store(*view, id, row->remote));
+        verdict.older_lost_below, operations::tiered_stragglers_below(*view, id, row->remote));
   }
   if (!query.dry_run) {
     if (replicas == nullptr || !verdict.allowed()) {

@@ -31,7 +31,7 @@ void write_replicas(json::Writer& w, const metastore::State& state, const Partit
 }
 
 Offset older_lost_below(const metastore::State& state, const PartitionReset& r) {
-  return r.from_store ? operations::stragglers_outside_store(state, r.partition, r.remote)
+  return r.from_store ? operations::tiered_stragglers_below(state, r.partition, r.remote)
                       : Offset(0);
 }
 

@@ -1,5 +1,6 @@
 // Handlers for an operator's commands on the object store.
 #include "internal/operations/interface/store.h"
+#include "internal/operations/interface/replica_verdicts.h"
 
 #include "internal/frontend/api/gate.h"
 #include "internal/frontend/api/query_fields.h"
@@ -98,6 +99,15 @@ Task<Result<std::string>> run_give_up(Context& context, const http::Request& req
   NARAD_CO_TRY(const auto ranges, co_await store->give_up(id, damaged, !accepted));
   json::Writer w;
   write_offset_ranges(w.begin_object().member("given_up", accepted), "offsets", ranges);
+  const metastore::ViewPtr view = context.broker.view();
+  const Assignment* row = view->assignment(id.topic, id.partition);
+  const Offset older = row == nullptr || ranges.empty()
+                           ? Offset(0)
+                           : operations::tiered_stragglers_below(*view, id, row->remote);
+  if (older > Offset(0)) {
+    w.member("older_lost_below", older);
+    call_of(request).target += operations::and_older_messages(older);
+  }
   co_return w.end_object().take();
 }
 

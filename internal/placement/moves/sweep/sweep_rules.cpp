@@ -145,7 +145,11 @@ std::optional<LocalCopy> committed_part(const LocalCopy& copy, const Listing& ow
   // Like a follower, it gives up what the owner has removed. An earlier release lists no epochs, so
   // only the absence of a promotion shows that it had the same records.
   const Offset shared_end = owner.epochs.empty() ? end.offset : terms.kinship.shared_end;
+  const bool may_lack_stragglers =
+      owner.stand_ins_end > Offset(0) && !owner.segments.empty() &&
+      transfer::kept_range_of(owner).unexplained_below == owner.segments.front().base;
   while (!part.segments.empty() && !owner.segments.empty() && !terms.remote.active() &&
+         !may_lack_stragglers &&
          end_of(part, 0) <= std::min(owner.segments.front().base, shared_end)) {
     part.segments.erase(part.segments.begin());
   }
