@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/core/model/operations/quarantine_reason.h"
+#include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/format.h"
 #include "pkg/seglog/segment_age.h"
