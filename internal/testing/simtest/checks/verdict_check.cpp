@@ -5,6 +5,7 @@
 
 #include "internal/offline/fsck/check.h"
 #include "internal/offline/salvage/copy_reader.h"
+#include "internal/offline/salvage/message_reader.h"
 #include "internal/offline/salvage/selection.h"
 #include "internal/testing/simtest/faults/disks.h"
 #include "pkg/base/assert.h"
@@ -78,10 +79,17 @@ VerdictCheck::Verdicts VerdictCheck::judge_copy(const CopyImage& copy) {
   copy_ = std::move(described).value();
   salvage::OwnerFiles owner(*fs_, copy_, *fs_, owner_);
   Verdicts verdicts;
-  for (salvage::Record& record : records_in(*fs_, kJudgedDirectory)) {
+  const auto reader = salvage::read_messages(*fs_, copy_, {});
+  while (std::optional<salvage::Item> item = reader->next()) {
+    if (!std::holds_alternative<salvage::Record>(*item)) continue;
+    auto& record = std::get<salvage::Record>(*item);
     const RecordVerdict verdict = owner.verdict_on(record);
-    const Offset offset(record.number);
     const std::size_t number = message_number(record.payload);
+    // A straggler is judged by its stand-in, unless the owner still has the original.
+    Offset offset(record.number);
+    if (record.stand_in && (offset < owner_.first || !oracle_.is_owners(offset, number)))
+      offset = record.stand_in->own;
+    reach_.hit("verdict: about a straggler", record.stand_in ? 1 : 0);
     if (!record.detached || verdict != RecordVerdict::stranded)
       oracle_.check(name_, offset, number, verdict);
     reach_.hit(cat("verdict: ", to_string(verdict), offset < owner_.first ? ", freed" : "",
@@ -117,7 +125,12 @@ void VerdictCheck::check_diff(const Verdicts& verdicts) {
       lacking.push_back(at);
   });
   for (const auto& [record, verdict] : verdicts) {
-    if (!record.detached && !is_accounted_for(verdict)) expected.emplace_back(record.number);
+    if (!record.detached && !record.stand_in && !is_accounted_for(verdict))
+      expected.emplace_back(record.number);
+  }
+  // A diff compares stand-ins under their own offsets.
+  for (const salvage::Record& record : records_in(*fs_, kJudgedDirectory)) {
+    if (record.stand_in && !record.detached) std::erase(lacking, record.stand_in->own);
   }
   if (lacking == expected) return;
   oracle_.fail(cat("fsck diff finds that the owner lacks ", lacking.size(), " records of ", name_,

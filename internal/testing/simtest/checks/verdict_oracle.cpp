@@ -8,9 +8,13 @@
 
 namespace narad::simtest {
 
-void VerdictOracle::freeing(const Records& records) {
-  for (const auto& [offset, number] : records) {
-    if (!settled_.contains(number)) fail(cat("message ", number, " is freed without an ack"));
+void VerdictOracle::freeing(const Records& log, Offset below, const Records& stand_ins) {
+  std::set<std::size_t> kept;
+  for (auto at = stand_ins.lower_bound(below); at != stand_ins.end(); ++at) kept.insert(at->second);
+  for (const auto& [offset, number] : log) {
+    if (offset >= below) break;
+    if (!settled_.contains(number) && !kept.contains(number))
+      fail(cat("message ", number, " is freed without an ack"));
     freed_[offset] = number;
     if (!can_mark_) unmarked_.insert(offset);
   }

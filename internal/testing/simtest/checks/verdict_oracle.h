@@ -28,8 +28,9 @@ class VerdictOracle {
   void offsets_reused() { reuses_offsets_ = true; }
   // Whether the owner can mark what it frees. Records without a mark look as if they were lost.
   void set_can_mark(bool can) { can_mark_ = can; }
-  // The partition's owner is about to free these records.
-  void freeing(const Records& records);
+  // The owner is about to free the records of its log below that offset. `stand_ins` are among
+  // `log`.
+  void freeing(const Records& log, Offset below, const Records& stand_ins);
   // The verdicts that follow are about an owner whose log begins at `first`.
   void owner_has(Offset first, Records records);
 

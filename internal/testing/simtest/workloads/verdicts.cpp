@@ -99,9 +99,13 @@ void VerdictWorld::configure(node::NodeOptions& options, sim::Machine& machine) 
   options.log.segment_bytes = 4 << 10;
   options.on_freeing = [this, &machine](const TopicPartition&, Offset below) {
     if (&machine != &owner()) return;  // it has been replaced
-    VerdictOracle::Records log = log_in(*image_of(machine.disk()), kOwnedDirectory);
-    log.erase(log.lower_bound(below), log.end());
-    oracle_.freeing(log);
+    const auto image = image_of(machine.disk());
+    VerdictOracle::Records stand_ins;
+    for (const salvage::Record& record : records_in(*image, kOwnedDirectory)) {
+      if (record.stand_in && !record.detached)
+        stand_ins[record.stand_in->own] = message_number(record.payload);
+    }
+    oracle_.freeing(log_in(*image, kOwnedDirectory), below, stand_ins);
   };
 }
 
