@@ -115,6 +115,7 @@ std::string Report::text() const {
   }
   for (const std::string& mark : never_reached) out += cat("never reached: ", mark, "\n");
   for (const Failure& failure : failures) {
+    if (failure.violation.empty()) continue;  // another process has printed it
     out += cat("seed ", failure.plan.seed, ": ", failure.violation, "\n", plan_text(failure.plan));
   }
   return out;
