@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "internal/core/model/operations/quarantine_reason.h"
-#include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/format.h"
 #include "pkg/seglog/segment_age.h"
@@ -148,7 +147,7 @@ std::optional<LocalCopy> committed_part(const LocalCopy& copy, const Listing& ow
   const Offset shared_end = owner.epochs.empty() ? end.offset : terms.kinship.shared_end;
   const bool may_lack_stragglers =
       owner.stand_ins_end > Offset(0) && !owner.segments.empty() &&
-      transfer::kept_range_of(owner).unexplained_below == owner.segments.front().base;
+      (owner.stand_ins_end > owner.hwm || owner.unexplained_below == owner.segments.front().base);
   while (!part.segments.empty() && !owner.segments.empty() && !terms.remote.active() &&
          !may_lack_stragglers &&
          end_of(part, 0) <= std::min(owner.segments.front().base, shared_end)) {
