@@ -192,7 +192,7 @@ std::vector<std::uint64_t> read_seed_list(const std::string& path, const std::st
 // What a worker process tells its parent, a line a number.
 std::string summary(const sim::Report& report) {
   std::string text = cat("seeds ", report.seeds, "\ndoubles ", report.doubles, "\nevents ",
-                         report.events, "\nfailures ", report.failures.size(), "\n");
+                         report.events, "\nfailures ", report.failed(), "\n");
   for (const auto& [mark, n] : report.reach.all()) text += cat("mark ", n, " ", mark, "\n");
   return text;
 }
@@ -210,7 +210,7 @@ void add_summary(sim::Report& total, const std::string& text) {
     if (word == "seeds") total.seeds += n;
     if (word == "doubles") total.doubles += n;
     if (word == "events") total.events += n;
-    if (word == "failures") total.failures.resize(total.failures.size() + n);
+    if (word == "failures") total.failed_elsewhere += n;
     if (word == "mark") total.reach.hit(rest.substr(rest.find(' ') + 1), n);
   }
 }

@@ -106,16 +106,14 @@ Report run_seeds(const std::function<Plan(std::uint64_t)>& make_plan, const Scen
 }
 
 std::string Report::text() const {
-  std::string out =
-      cat(seeds, " seeds, ", events, " events, ", handlers, " handlers; ", doubles, " run twice (",
-          short_doubles, " of them short); ", failures.size(), " failed\n");
+  std::string out = cat(seeds, " seeds, ", events, " events, ", handlers, " handlers; ", doubles,
+                        " run twice (", short_doubles, " of them short); ", failed(), " failed\n");
   for (const auto& [mark, n] : reach.all()) {
     // A scenario that has thousands of marks begins them with '#', and prints its own summary.
     if (!mark.starts_with('#')) out += cat("  ", mark, ": ", n, "\n");
   }
   for (const std::string& mark : never_reached) out += cat("never reached: ", mark, "\n");
   for (const Failure& failure : failures) {
-    if (failure.violation.empty()) continue;  // another process has printed it
     out += cat("seed ", failure.plan.seed, ": ", failure.violation, "\n", plan_text(failure.plan));
   }
   return out;

@@ -62,9 +62,11 @@ struct Report {
   std::uint64_t events = 0, handlers = 0;
   std::uint64_t doubles = 0, short_doubles = 0;  // seeds run twice; those with too few events
   std::vector<Failure> failures;                 // the first is shrunk if shrink_first is set
+  std::uint64_t failed_elsewhere = 0;            // in processes that have printed them
   std::vector<std::string> never_reached;
   Reach reach;
-  bool ok() const { return failures.empty() && never_reached.empty(); }
+  std::uint64_t failed() const { return failures.size() + failed_elsewhere; }
+  bool ok() const { return failed() == 0 && never_reached.empty(); }
   // Returns one line per counter, followed by the failures and their plans.
   std::string text() const;
 };

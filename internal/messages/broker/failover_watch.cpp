@@ -65,7 +65,7 @@ void FailoverWatch::end_replaced_calls() {
 
 Task<void> FailoverWatch::until_ended(WatchedPtr watched) {
   while (!watched->ended) co_await watched->changed.wait();
-  if (!watched->answered && watched->callee.grace > Nanos(0))
+  if (watched->callee.grace > Nanos(0))
     (void)co_await watched->changed.wait_for(watched->callee.grace);
 }
 

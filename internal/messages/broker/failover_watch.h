@@ -48,14 +48,12 @@ class FailoverWatch {
     Nanos grace{0};
   };
   struct WatchedCall {
-    WatchedCall(Env& e, Callee to) : env(e), callee(std::move(to)), changed(e) {}
+    WatchedCall(Env& env, Callee to) : callee(std::move(to)), changed(env) {}
     void end() {
       ended = true;
       changed.notify_all();
     }
-    Env& env;
-    const Callee callee;
-    bool answered = false;
+    Callee callee;
     bool ended = false;  // it was answered, or its callee was replaced
     Event changed;
   };
@@ -70,7 +68,7 @@ class FailoverWatch {
   template <class T>
   static Task<T> answer_of(Task<T> call, WatchedPtr watched) {
     T answer = co_await std::move(call);
-    watched->answered = true;
+    watched->callee.grace = Nanos(0);
     watched->end();
     co_return answer;
   }

@@ -283,7 +283,8 @@ Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& ca
                                                            const AppendCall& call) {
   using Step = Reconciliation::Step;
   NARAD_CO_TRY(auto pin, co_await open(call.to));
-  NARAD_CO_TRY(check(caller, call.to));
+  NARAD_CO_TRY(const Row before, check(caller, call.to));
+  const bool is_in_sync = before->is_in_sync(*before->replica_on(context_.node_id));
   const seglog::LogViewPtr view = pin ? (*pin)->log->view() : nullptr;
   const ReplicaState own = pin ? state_now(*pin->shared()) : ReplicaState{};
   if (own.last_epoch > call.to.epoch) {
@@ -293,7 +294,11 @@ Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& ca
     if (own.last_epoch != call.to.epoch || own.log != call.log) pin.reset();
     co_return pin;
   }
-  const Reconciliation needed = view ? reconcile(*view, call) : Reconciliation{Step::replace};
+  Reconciliation needed = view ? reconcile(*view, call) : Reconciliation{Step::replace};
+  // If the owner has lost stand-ins, a replica that has missed the freeing has the last originals.
+  const bool has_originals = view && call.lacks_stand_ins && view->oldest() < call.settled_below &&
+                             own.last_epoch < call.to.epoch && !is_in_sync;
+  if (has_originals) needed.step = Step::replace_expired;
   if (needed.step == Step::keep) co_return pin;
   const auto role = pin ? role_of(*pin) : nullptr;
   if (role != nullptr && role->copied_in == call.to.epoch && own.end.segment >= call.oldest)

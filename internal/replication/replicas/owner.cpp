@@ -108,7 +108,7 @@ void Owner::describe(storage::Standing& standing) const {
   standing.handing_over =
       core_.handing() >= Handing::settling || context_.stop >= Stop::handing_over;
   standing.hung = context_.hangs.doubts_ownership();
-  standing.collecting = withholds_ || may_be_replaced_;
+  standing.collecting = withholds_ || open_proposals_ > 0;
   standing.awaited = why_consumers_wait();
 }
 
@@ -466,8 +466,9 @@ bool Owner::check_delays(Nanos awake_since) {
 // The stalled disk may keep this node from learning that it was replaced. So it confirms no
 // settlement from its proposal on, until a current view shows that the proposal has failed.
 Task<void> Owner::resign_while_hung() {
-  const auto seal = [this] {
-    may_be_replaced_ = true;
+  bool has_proposed = false;
+  const auto seal = [this, &has_proposed] {
+    if (!std::exchange(has_proposed, true)) ++open_proposals_;
     stored_leases_.seal();
   };
   for (Row row = current(); row; row = current()) {
@@ -475,12 +476,9 @@ Task<void> Owner::resign_while_hung() {
     if (hangs && co_await context_.resign(id_, row, "a write to its log does not return", seal))
       break;
     co_await sleep_for(context_.env, kRetryAfterFailure);
-    if (!may_be_replaced_) break;
+    if (!has_proposed) break;
     if (!co_await context_.metastore.barrier(kRetryAfterFailure)) continue;
-    may_be_replaced_ = false;
-    if (current() && core_.handing() == Handing::no && unknown_hand_overs_ == 0)
-      stored_leases_.unseal();
-    context_.partitions.wake_topic(id_.topic);
+    note_outcome_known();
     break;
   }
   resigning_ = false;

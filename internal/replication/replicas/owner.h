@@ -118,6 +118,7 @@ class Owner final : public storage::ReplicaRole,
   Task<void> hand_over(std::vector<PartitionReplica> successors, bool leave);
   Task<void> await_current_view();
   Task<void> stay_sealed_until_known();
+  void note_outcome_known();
   using Haste = storage::CopyGate::Haste;
   // Lets copies end and consumers settle their leases, and then holds commits, until
   // resume_serving().
@@ -202,9 +203,9 @@ class Owner final : public storage::ReplicaRole,
   RaftIndex seen_version_{0};
   bool has_led_ = false;  // since the partition was opened, so its log is complete
   bool resigning_ = false;
-  bool may_be_replaced_ = false;  // by its resignation, whose outcome it has yet to learn
-  int unknown_hand_overs_ = 0;    // the runs of stay_sealed_until_known()
-  bool seeking_space_ = false;    // resign_while_full() is running
+  // The resignations and hand-overs that it has proposed, and whose outcome it has yet to learn.
+  int open_proposals_ = 0;
+  bool seeking_space_ = false;  // resign_while_full() is running
   bool withdrawing_ = false;
   bool changing_disks_ = false;
   std::unique_ptr<MoveProgress> move_;  // null until the partition first moves

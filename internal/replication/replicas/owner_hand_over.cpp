@@ -45,7 +45,7 @@ Task<void> Owner::suspend_serving(Haste haste) {
 
 void Owner::resume_serving() {
   core_.set_handing(Handing::no);
-  if (current() && !may_be_replaced_ && unknown_hand_overs_ == 0) stored_leases_.unseal();
+  if (current() && open_proposals_ == 0) stored_leases_.unseal();
   update();
   decide_.notify_all();
   progress_.notify_all();
@@ -88,8 +88,13 @@ Task<void> Owner::await_current_view() {
 // A node that leaves cannot wait for the outcome, and must not serve beside its successor either.
 Task<void> Owner::stay_sealed_until_known() {
   co_await await_current_view();
-  --unknown_hand_overs_;
+  note_outcome_known();
+}
+
+void Owner::note_outcome_known() {
+  --open_proposals_;
   if (core_.handing() == Handing::no) resume_serving();
+  context_.partitions.wake_topic(id_.topic);
 }
 
 Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave) {
@@ -111,7 +116,7 @@ Task<void> Owner::hand_over(std::vector<PartitionReplica> successors, bool leave
           co_await with_timeout(env, context_.options.silence, std::move(proposal));
       if (!leave && (!outcome || !*outcome)) co_await await_current_view();
       if (leave && (!outcome || (!*outcome && outcome->error().code() == Errc::unknown_outcome))) {
-        ++unknown_hand_overs_;
+        ++open_proposals_;
         tasks_.spawn("replica owner: learn the outcome", stay_sealed_until_known());
       }
       break;

@@ -383,10 +383,14 @@ SettleStatus LeaseTable::nack(Nanos now, Lease lease, std::optional<Nanos> delay
 SettleStatus LeaseTable::release(Nanos now, Lease lease) {
   auto it = find_live(now, lease);
   if (it == leases_.end()) return SettleStatus::stale;
+  std::vector<Expired> revoked;
+  while (auto one = undo_if_released_.extract(lease.offset))
+    revoked.push_back(std::move(one.mapped()));
   if (take_back(it, std::nullopt, true)) {
     returned_.erase({lease.offset, lease.offset.next()});
     returned_.put_in_front(lease.offset, Returned::after(stored_deliveries(lease.offset)));
   }
+  for (const Expired& one : revoked) undo(one);
   return SettleStatus::done;
 }
 
@@ -466,6 +470,7 @@ void LeaseTable::erase_lease(Leases::iterator it, bool unseen) {
   if (it->second.deliveries == 0) {
     withdraw({it->first, it->first.next()});
     --exhausted_leases_;
+    undo_if_released_.erase(it->first);
   }
   if (it->second.marks.stored) {
     --stored_leases_;

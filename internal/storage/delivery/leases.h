@@ -414,6 +414,8 @@ class LeaseTable {
   std::uint64_t failures_total_ = 0;
   std::vector<Offset> outdated_;
   std::list<Expired> expired_;  // the latest, in order
+  // Revoked while the dead letter was being stored, which cannot be called back.
+  std::multimap<Offset, Expired> undo_if_released_;
   std::optional<Nanos> suspended_at_;
   absl::btree_map<Offset, std::uint32_t> uncounted_;  // may include settled records
   std::vector<Slot> slots_;                           // heap, earliest expiry first

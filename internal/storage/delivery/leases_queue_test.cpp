@@ -129,6 +129,23 @@ TEST(LeaseTable, LateAck_IsRefusedOnlyWhileTheDeadLetterIsBeingStored) {
   EXPECT_EQ(b.table.ack_late(b.now, leases[2].offset), SettleStatus::done);
 }
 
+TEST(LeaseTable, RevocationWhileTheDeadLetterIsStored_TakesEffectOnlyIfThatFails) {
+  Bench b(2);
+  b.table.set_rules({1});
+  const std::vector<Lease> unseen = b.take(2);
+  b.now += 24h;
+  std::vector<Lease> storing;
+  (void)b.table.reserve_exhausted(b.now, {Offset(0), Offset(2)}, 30s, 2, storing);
+  b.table.revoke(b.now, {{}, unseen});
+  EXPECT_TRUE(b.take(2).empty());
+  EXPECT_EQ(b.ack(storing.at(0)), SettleStatus::done);
+  EXPECT_EQ(b.table.release(b.now, storing.at(1)), SettleStatus::done);
+  const std::vector<Lease> again = b.take(2);
+  ASSERT_EQ(again.size(), 1U);
+  EXPECT_EQ(again[0].offset, Offset(1));
+  EXPECT_EQ(again[0].deliveries, 1U);
+}
+
 TEST(LeaseTable, Rejects_AreLimitedAndEndWithTheDeadLetterTopic) {
   Bench b(kRejectionsMax + 1);
   b.caps.in_flight_max = kRejectionsMax + 1;

@@ -117,7 +117,11 @@ void LeaseTable::undo(const Expired& expired) {
   const Offset offset = expired.lease.offset;
   if (!expired.counted) return set_uncounted(offset, std::max(uncounted(offset), 1u) - 1);
   const auto lease = leases_.find(offset);
-  if (lease != leases_.end() && lease->second.deliveries > 0) {
+  if (lease != leases_.end() && lease->second.deliveries == 0) {
+    undo_if_released_.emplace(offset, expired);
+    return;
+  }
+  if (lease != leases_.end()) {
     lease->second.deliveries = std::max(lease->second.deliveries, 2u) - 1;
     if (lease->second.marks.stored) outdated_.push_back(offset);
     ++history_version_;
@@ -126,7 +130,6 @@ void LeaseTable::undo(const Expired& expired) {
   const RetryIndex::Entry entry = retries_.find(offset).value_or(RetryIndex::Entry());
   // It was settled meanwhile, or another consumer has had it and rejected it.
   if (entry.deliveries == 0 || rejected_.contains(offset)) return;
-  if (lease != leases_.end()) erase_lease(lease);
   withdraw({offset, offset.next()});
   // A wait that somebody has asked for since then stays.
   put_back(offset, entry.deliveries - 1, entry.ran_out ? std::nullopt : entry.due);

@@ -317,6 +317,8 @@ std::vector<std::shared_ptr<Partition::Request>> Partition::next_group() {
     // The gate is checked while no write is running, so an admitted batch is in the very next job.
     Result<void> may = ok();
     if (options_.gate) may = options_.gate->before_append(*request->batch);
+    if (may && request->are_stand_ins && !(stragglers_ && knows_stragglers()))
+      may = Error(Errc::unavailable, "the log has changed since its stand-ins were read");
     if (may && latched()) may = Error(Errc::unavailable, latched_text_);
     if (const auto remote = remote_range();
         may && ((remote && (view_->hwm < remote->end || remote->may_be_longer)) ||

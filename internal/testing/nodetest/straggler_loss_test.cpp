@@ -41,6 +41,44 @@ class LostStragglers : public Stragglers {
       if (report.complete) return sent;
     }
   }
+  void expect_straggler_in_quarantine(int node) {
+    EXPECT_GT(salvage(node), 0U);
+    const std::vector<api::LeasedMessage> salvaged = take(parent);
+    const auto is_first = [](const api::LeasedMessage& job) {
+      return job.record.payload.starts_with("0 ");
+    };
+    EXPECT_EQ(std::ranges::count_if(salvaged, is_first), 1);
+    EXPECT_TRUE(is_first(salvaged.at(0))) << "the straggler comes first";
+  }
+  // Only n3 is left, which has the first segment and no more. Returns the base of that.
+  Offset leave_third_node_without_the_stand_in(const std::function<void()>& before_freeing) {
+    begin_freeing(3, 3'600'000);
+    replicate();
+    set(parent, &metastore::TopicPatch::min_in_sync, 1U);
+    produce(1);
+    EXPECT_THAT(take(parent, 1, 3min), SizeIs(1));
+    c.machine(3).kill(sim::Machine::Kill::power_cut);
+    wait_until([&] { return row(parent).in_sync.size() == 2; });
+    finish_jobs(3);
+    fill(3);  // this backlog comes before the stand-in
+    before_freeing();
+    set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+    c.sim.run_for(5min);
+    const Offset freed = files(2).oldest();
+    EXPECT_GT(freed, Offset(0));
+    // The replica begins anew, and can store only the first segment.
+    const std::string second = seglog::log_file_name(files(2).sealed->at(1).base, "");
+    c.machine(3).disk().fail_call(sim::FsCall::any, 1, true, ENOSPC, second);
+    c.machine(3).boot();
+    c.sim.run_for(20s);
+    EXPECT_EQ(files(3).oldest(), freed);
+    c.machine(2).kill(sim::Machine::Kill::power_cut);
+    restart(1, false,
+            [&] { c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "/orders/"); });
+    restart(3, true, [&] { c.machine(3).disk().clear_failures(); });
+    c.sim.run_for(20s);
+    return freed;
+  }
 };
 
 TEST_F(LostStragglers, DamageToTheHeaderTheTableOrTheRecord_IsReportedAndHoldsItsSegment) {
@@ -124,50 +162,35 @@ TEST_F(LostStragglers, NewOwnerDoesNotKnowThatTheStandInIsCommitted_ItWaitsForTh
 }
 
 TEST_F(LostStragglers, ReplicaHasFreedTheOriginalAndLacksTheStandIn_ItsPromotionSaysSo) {
-  begin_freeing(3, 3'600'000);
-  replicate();
-  produce(1);
-  ASSERT_THAT(take(parent, 1, 3min), SizeIs(1));
-  c.machine(3).kill(sim::Machine::Kill::power_cut);
-  wait_until([&] { return row(parent).in_sync.size() == 2; });
-  finish_jobs(3);
-  fill(3);  // this backlog comes before the stand-in
-  set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
-  c.sim.run_for(5min);
-  const Offset freed = files(2).oldest();
-  ASSERT_GT(freed, Offset(0));
-  // The replica begins anew, and can store only the first segment.
-  const std::string second = seglog::log_file_name(files(2).sealed->at(1).base, "");
-  c.machine(3).disk().fail_call(sim::FsCall::any, 1, true, ENOSPC, second);
-  c.machine(3).boot();
-  c.sim.run_for(20s);
-  ASSERT_EQ(files(3).oldest(), freed);
-  c.machine(2).kill(sim::Machine::Kill::power_cut);
-  restart(1, false,
-          [&] { c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "/orders/"); });
-  restart(3, true, [&] { c.machine(3).disk().clear_failures(); });
-  c.sim.run_for(20s);
-
+  const Offset freed = leave_third_node_without_the_stand_in([] {});
   const Assignment before = row(parent);
   const auto survey =
       c.on(1, c.running(1).node.replicas().survey({parent.name, PartitionId(0)}, before));
   const operations::PromotionVerdict verdict = operations::judge_promotion(before, survey, "n3");
   ASSERT_TRUE(verdict.allowed()) << verdict.detail;
   EXPECT_EQ(verdict.older_lost_below, freed);
-  set(parent, &metastore::TopicPatch::min_in_sync, 1U);
   promote_third_node();
   ack_all();
   EXPECT_EQ(count_in_logs(kSkippedAsUnreadable), 1U);
 
   c.machine(2).boot();
   c.sim.run_for(2min);
-  EXPECT_GT(salvage(2), 0U);
-  const std::vector<api::LeasedMessage> salvaged = take(parent);
-  const auto is_first = [](const api::LeasedMessage& job) {
-    return job.record.payload.starts_with("0 ");
-  };
-  EXPECT_EQ(std::ranges::count_if(salvaged, is_first), 1);
-  EXPECT_TRUE(is_first(salvaged.at(0))) << "the straggler comes first";
+  expect_straggler_in_quarantine(2);
+}
+
+TEST_F(LostStragglers, ReturningFollowerStillHasTheOriginal_ItsLogIsQuarantined) {
+  // Its log reaches beyond the first segment of the promoted replica.
+  leave_third_node_without_the_stand_in([&] {
+    c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "/orders/");
+    fill(1);
+    wait_until([&] { return row(parent).in_sync.size() == 1; });
+  });
+  promote_third_node();
+  ack_all();
+  restart(1, true, [&] { c.machine(1).disk().clear_failures(); });
+  c.sim.run_for(2min);
+  EXPECT_THAT(row(parent).in_sync, SizeIs(2));
+  expect_straggler_in_quarantine(1);
 }
 
 TEST_F(LostStragglers, StagedCopyLacksTheStandIn_ItsPromotionSaysSo) {
@@ -227,7 +250,22 @@ class TieredStraggler : public StoreSafety {
     sim.run_for(20s);
   }
 
+  void fail_over_while_the_store_is_down() {
+    begin();
+    ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
+    upload_more();
+    s3.kill(sim::Machine::Kill::process_exit);
+    kill(2);
+    sim.run_for(1min);
+  }
+  NodeOptions node_options() override {
+    NodeOptions options = StoreSafety::node_options();
+    options.release.feature_level = feature_level;
+    return options;
+  }
+
   std::string straggler;
+  std::uint64_t feature_level = kSupportedFeatureLevel;  // of the nodes that start next
 };
 
 TEST_F(TieredStraggler, EveryDiskIsLost_AnAdoptionDeliversIt) {
@@ -240,6 +278,29 @@ TEST_F(TieredStraggler, EveryDiskIsLost_AnAdoptionDeliversIt) {
   sim.run_for(10s);
   restart_all();
   EXPECT_THAT(consume_all(*this, 1, topic), Contains(straggler));
+}
+
+TEST_F(TieredStraggler, AdoptedAtAnEarlierFeatureLevel_ItIsDelivered) {
+  begin();
+  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
+  upload_more();
+  feature_level = kStragglersFeatureLevel - 1;
+  restore(Backup(4));
+  sim.run_for(10s);
+  ASSERT_EQ(broker(1).view()->feature_level, feature_level);
+  ASSERT_EQ(adopt(false).value().topic.value().outcome, "adopted");
+  sim.run_for(10s);
+  EXPECT_THAT(consume_all(*this, 1, topic), Contains(straggler));
+}
+
+TEST_F(TieredStraggler, ObjectWithItsStandInIsGivenUp_ThatLossIsAnnounced) {
+  begin();
+  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
+  upload_more();
+  for (const std::string& key : objects()) bucket.objects.erase(key);
+  EXPECT_THAT(on(1, store().give_up(id, {}, true)).value(), SizeIs(1));
+  EXPECT_EQ(operations::tiered_stragglers_below(*broker(1).view(), id, row().remote),
+            row().remote.start);
 }
 
 TEST_F(TieredStraggler, BackupIsOlderThanItsStandIn_TheProofOfFreeingDoesNotSettleIt) {
@@ -277,12 +338,7 @@ TEST_F(TieredStraggler, SpaceIsShort_ItsObjectStaysUntilItsStandInIsUploaded) {
 }
 
 TEST_F(TieredStraggler, StoreIsDownAfterAFailover_FreeingGoesOnOnceItIsPurged) {
-  begin();
-  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
-  upload_more();
-  s3.kill(sim::Machine::Kill::process_exit);
-  kill(2);
-  sim.run_for(1min);
+  ASSERT_NO_FATAL_FAILURE(fail_over_while_the_store_is_down());
   produce(60);
   const Offset start = row().remote.start;
   const auto open = running(row().owner_node[1] - '0').node.partitions().find_open(id);
@@ -293,12 +349,7 @@ TEST_F(TieredStraggler, StoreIsDownAfterAFailover_FreeingGoesOnOnceItIsPurged) {
 }
 
 TEST_F(TieredStraggler, StoreIsDownAfterAFailover_ItIsKeptUntilTheStoreReturns) {
-  begin();
-  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
-  upload_more();
-  s3.kill(sim::Machine::Kill::process_exit);
-  kill(2);
-  sim.run_for(1min);
+  ASSERT_NO_FATAL_FAILURE(fail_over_while_the_store_is_down());
   (void)consume_once(*this, 1, topic);
   objstore::sim::serve_on(s3, bucket);
   sim.run_for(1min);

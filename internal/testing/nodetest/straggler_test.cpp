@@ -306,6 +306,21 @@ TEST_F(Stragglers, CopiesThatDoNotFit_AreNamedByTheRefusalAndTheDoctor) {
   EXPECT_EQ(backlog().held.by, HeldSpace::By::no_room);
 }
 
+TEST_F(Stragglers, TooManyToCopyAgain_TheDoctorNamesTheOffsetOfTheFirst) {
+  begin_freeing(1);
+  fail_one();
+  leave_behind();
+  for (int i = 0; i < 20; ++i) {
+    fail_one();
+    produce(1);
+    ack_all();
+  }
+  c.sim.run_for(1min);
+  const HeldSpace held = backlog().held;
+  EXPECT_EQ(held.by, HeldSpace::By::many);
+  EXPECT_EQ(held.offset, Offset(0));
+}
+
 TEST_F(Stragglers, SmallDisk_HasSmallSegments) {
   c.machine(1).disk().faults.capacity_bytes = 16 << 20;
   begin(1);

@@ -263,6 +263,11 @@ TEST(SweepRules, FormerReplica_NeedsNothingThatTheOwnersRetentionHasRemoved) {
     EXPECT_EQ(verdict_on(committed_part(replica, trimmed, replicated).value()),
               SweepVerdict::reclaim);
   }
+  Listing lacking = trimmed;
+  lacking.stand_ins_end = lacking.hwm.next();
+  EXPECT_EQ(committed_part(replica, lacking, replicated).value().segments.front().base,
+            replica.segments.front().base)
+      << "it may have the last originals of unsettled messages";
   replicated.cuts_matter = true;
   EXPECT_FALSE(committed_part(replica, trimmed, replicated));
 }

@@ -79,8 +79,12 @@ std::string why_it_keeps_space(Cluster& cluster, const Queue& queue) {
         const std::string path = cat(disk, "/topics/", queue.name(), '/',
                                      partition_directory_name(PartitionId(partition)), '/');
         const std::uint64_t bytes = frame_bytes_in(cluster.machine(node).disk(), path);
-        if (bytes > kIdleBytesMax)
-          return cat('n', node, " keeps ", bytes, " bytes in ", path, ": ", settings.text);
+        if (bytes <= kIdleBytesMax) continue;
+        std::string names;
+        for (const std::string& name : cluster.machine(node).disk().list(path).value())
+          names += cat(' ', name);
+        return cat('n', node, " keeps ", bytes, " bytes in ", path, ", with", names, ": ",
+                   settings.text);
       }
     }
   }
