@@ -177,8 +177,12 @@ struct FilledTable {
     std::vector<delivery::Lease> leases;
     const auto begin = Clock::now();
     for (std::size_t i = 0; i < kLeases; ++i) {
-      const auto best = keys.best().value();
-      keys.lease(i % kOldestEvery == 0 ? keys.oldest(UINT32_MAX, {}).value() : best, 1h, leases);
+      auto choice = keys.leader(kDefaultPriority);
+      if (i % kSpareEvery == 0) {
+        keys.count_spare_turn(kDefaultPriority);
+        choice = keys.due(kDefaultPriority);
+      }
+      keys.lease(choice.value(), {}, 1h, leases);
       if (i >= 64) (void)table.ack(0s, leases[i - 64]);
       keys.follow(changes);
       changes.clear();

@@ -11,7 +11,8 @@ foreach(row Simulation:single-node:20 ClusterSimulation:cluster:10 MembersSimula
     ReplicationSimulation:replication:3 LastingSimulation:lasting:2 FairnessSimulation:fairness:1
     OrderedSimulation:ordered:1 TieringSimulation:tiering:3 ClocksSimulation:clocks:1
     CongestionSimulation:congestion:1 StallsSimulation:stalls:1 LeasesSimulation:leases:1
-    FreeingSimulation:freeing:1 VerdictsSimulation:verdicts:3 SwarmSimulation:swarm:2)
+    FreeingSimulation:freeing:1 TurnsSimulation:turns:1 VerdictsSimulation:verdicts:3
+    SwarmSimulation:swarm:2)
   string(REPLACE ":" ";" row ${row})
   list(POP_FRONT row suite scenario sample)
   set(test cmd/narad-sim/${suite}.FirstSeeds_Hold)

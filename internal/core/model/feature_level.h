@@ -57,6 +57,7 @@ inline constexpr std::uint64_t kFairTopicsFeatureLevel = 13;
 inline constexpr std::uint64_t kCausesFeatureLevel = 13;
 inline constexpr std::uint64_t kTrueCountsFeatureLevel = 14;
 inline constexpr std::uint64_t kStragglersFeatureLevel = 14;
+inline constexpr std::uint64_t kSpareTurnsFeatureLevel = 14;
 inline constexpr std::uint64_t kSupportedFeatureLevel = 14;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;

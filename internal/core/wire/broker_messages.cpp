@@ -54,19 +54,62 @@ void put(Out& out, FairRank rank) {
 }
 FairRank take_rank(In& in) { return {in.u8(), in.u32()}; }
 
+void require_priority(In& in, std::uint8_t priority) {
+  if (priority < kFirstPriority || priority > kLastPriority) in.fail();
+}
+
+// Level 13 knows only the values 0 and 1 of the last byte.
+constexpr std::uint8_t kTermsOvertake = 4;
+void put(Out& out, const FairTerms& terms) {
+  put(out, terms.worst);
+  out.u8(static_cast<std::uint8_t>(terms.turn) | (terms.overtakes ? kTermsOvertake : 0));
+}
+FairTerms take_terms(In& in) {
+  const FairRank worst = take_rank(in);
+  const std::uint8_t bits = in.u8();
+  const FairTerms terms{worst, static_cast<FairTerms::Turn>(bits % kTermsOvertake),
+                        bits >= kTermsOvertake};
+  if (terms.turn >= FairTerms::Turn::leader) require_priority(in, worst.priority);
+  if (bits >= (terms.turn >= FairTerms::Turn::leader ? 2 : 1) * kTermsOvertake) in.fail();
+  return terms;
+}
+
+void put_idle(Out& out, const FairOffer::Line& line) {
+  out.number(static_cast<std::uint64_t>(line.idle.count()));
+}
+std::chrono::microseconds take_idle(In& in) {
+  return std::chrono::microseconds(std::min<std::uint64_t>(in.number(), INT64_MAX));
+}
+
 // The bits of the first byte of an OwnerState.
 constexpr std::uint8_t kOwnerAttended = 1;
 constexpr std::uint8_t kOwnerIsFair = 2;
 constexpr std::uint8_t kOwnerHasTenants = 4;
-constexpr std::uint8_t kOwnerHasNext = 8;  // followed by its rank and its idle microseconds
+constexpr std::uint8_t kOwnerHasNext = 8;    // followed by its rank and its idle microseconds
+constexpr std::uint8_t kOwnerHasLines = 16;  // followed by their number, and each with its priority
 
 void put(Out& out, const OwnerState& owner) {
   const FairOffer offer = owner.offer.value_or(FairOffer());
+  const std::optional<FairRank> next = owner.has_all_lines ? std::nullopt : offer.next();
   out.u8((owner.attended ? kOwnerAttended : 0) | (owner.offer ? kOwnerIsFair : 0) |
-         (offer.has_tenants ? kOwnerHasTenants : 0) | (offer.next ? kOwnerHasNext : 0));
-  if (!offer.next) return;
-  put(out, *offer.next);
-  out.number(static_cast<std::uint64_t>(offer.idle.count()));
+         (offer.has_tenants ? kOwnerHasTenants : 0) | (next ? kOwnerHasNext : 0) |
+         (owner.offer && owner.has_all_lines ? kOwnerHasLines : 0));
+  if (next) {
+    put(out, *next);
+    put_idle(out, offer.lines[next->priority]);
+  }
+  if (!owner.offer || !owner.has_all_lines) return;
+  out.u8(static_cast<std::uint8_t>(kLastPriority -
+                                   std::ranges::count(offer.lines.each, FairOffer::Line())));
+  for (std::uint8_t priority = kFirstPriority; priority <= kLastPriority; ++priority) {
+    const FairOffer::Line& line = offer.lines[priority];
+    if (line == FairOffer::Line()) continue;
+    out.u8(priority);
+    for (const std::uint32_t count : {line.partitions, line.keys, line.leases}) out.number(count);
+    put_idle(out, line);
+    out.number(line.held);
+    out.number(line.debt);
+  }
 }
 OwnerState take_owner_state(In& in) {
   const std::uint8_t bits = in.u8();
@@ -74,9 +117,20 @@ OwnerState take_owner_state(In& in) {
   if ((bits & kOwnerIsFair) == 0) return owner;
   FairOffer& offer = owner.offer.emplace();
   offer.has_tenants = (bits & kOwnerHasTenants) != 0;
-  if ((bits & kOwnerHasNext) == 0) return owner;
-  offer.next = take_rank(in);
-  offer.idle = std::chrono::microseconds(std::min<std::uint64_t>(in.number(), INT64_MAX));
+  const auto take_line = [&]() -> FairOffer::Line& {
+    const std::uint8_t priority = in.u8();
+    require_priority(in, priority);
+    return offer.lines[std::clamp(priority, kFirstPriority, kLastPriority)];
+  };
+  if ((bits & kOwnerHasNext) != 0) {
+    FairOffer::Line& line = take_line();
+    line = {.partitions = 1, .keys = 1, .leases = in.u32(), .idle = take_idle(in)};
+  }
+  owner.has_all_lines = (bits & kOwnerHasLines) != 0;
+  for (int left = owner.has_all_lines ? in.u8() : 0; left > 0; --left) {
+    FairOffer::Line& line = take_line();
+    line = {in.u32(), in.u32(), in.u32(), take_idle(in), in.u32(), in.u32()};
+  }
   return owner;
 }
 
@@ -243,8 +297,7 @@ std::string encode(const ConsumeCall& call) {
   const bool has_terms = call.id != 0 && (call.fair != FairTerms() || call.holder);
   if (has_terms || (call.id != 0 && call.takes_exhausted)) out.u8(call.takes_exhausted ? 1 : 0);
   if (has_terms) {
-    put(out, call.fair.worst);
-    out.u8(call.fair.oldest_first ? 1 : 0);
+    put(out, call.fair);
     if (call.holder) put(out, *call.holder);
   }
   return out.take();
@@ -265,7 +318,7 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   if (in.has_trailer()) call.attempt = {in.number(), in.flag()};
   if (in.has_trailer()) call.id = in.number();
   call.takes_exhausted = call.id != 0 && in.has_trailer() && in.flag();
-  if (call.id != 0 && in.has_trailer()) call.fair = {take_rank(in), in.flag()};
+  if (call.id != 0 && in.has_trailer()) call.fair = take_terms(in);
   if (call.id != 0 && in.has_trailer()) call.holder = take_holder(in);
   NARAD_TRY(in.finish());
   return call;

@@ -55,6 +55,7 @@ struct LeasedRecord {
 struct OwnerState {
   bool attended = false;                // level 12: clients of its own node are consuming the topic
   std::optional<FairOffer> offer = {};  // level 13: after this answer, if the topic is fair
+  bool has_all_lines = false;           // level 14; otherwise the offer has only its best rank
   friend bool operator==(const OwnerState&, const OwnerState&) = default;
 };
 std::string encode(const ConsumeCall& call);

@@ -115,11 +115,15 @@ TEST(BrokerMessages, OwnerState_ComesBackWithAndWithoutRecords) {
   std::vector<LeasedRecord> one(1);
   one[0].delivery_count = 1;
   one[0].uncounted_receives = 3;
-  const FairOffer never_served{FairRank{1, 70'000}, std::chrono::microseconds::max(), true};
+  FairOffer never_served{.has_tenants = true};
+  never_served.lines[1] = {1, 1, 70'000, std::chrono::microseconds::max()};
+  FairOffer several = never_served;
+  several.lines[4] = {.held = 9, .debt = 2};
+  several.lines[5] = {3, 40, 1, std::chrono::microseconds(7), 5, 1};
   for (const auto& records : {std::vector<LeasedRecord>(), one}) {
     for (const OwnerState& sent :
          {OwnerState{false}, OwnerState{true}, OwnerState{false, FairOffer()},
-          OwnerState{true, never_served}}) {
+          OwnerState{true, never_served}, OwnerState{false, several, true}}) {
       OwnerState state{!sent.attended};
       const auto read = decode_leased(encode(records, 0, sent), nullptr, &state);
       ASSERT_TRUE(read);
@@ -130,11 +134,17 @@ TEST(BrokerMessages, OwnerState_ComesBackWithAndWithoutRecords) {
 }
 
 TEST(BrokerMessages, FairTerms_ComeBackWithAConsume) {
-  for (const FairTerms terms : {FairTerms(), FairTerms::probe(), FairTerms{{2, 9}, true}}) {
+  using enum FairTerms::Turn;
+  for (const FairTerms terms : {FairTerms(), FairTerms::probe(), FairTerms{{2, 9}, own_spare},
+                                FairTerms{{5, 9}, leader}, FairTerms{{4, 0}, spare, true}}) {
     const ConsumeCall call{.topic = "t", .partition = {}, .id = 7, .fair = terms};
     const ConsumeCall read = decode_consume(encode(call)).value();
     EXPECT_EQ(read.fair, terms);
     EXPECT_FALSE(read.takes_exhausted);
+  }
+  for (const FairTerms terms : {FairTerms{{0, 0}, spare}, FairTerms{{6, 0}, own, true}}) {
+    EXPECT_FALSE(
+        decode_consume(encode(ConsumeCall{.topic = "t", .partition = {}, .id = 7, .fair = terms})));
   }
 }
 

@@ -67,6 +67,18 @@ std::string format_redrive_policy(const RedrivePolicy& policy, std::string_view 
   return w.member("maxReceiveCount", policy.receives_max).end_object().take();
 }
 
+std::string with_count_as_number(std::string redrive_policy) {
+  const std::optional<json::Document> policy = parse_policy(redrive_policy);
+  if (!policy) return redrive_policy;
+  const auto count = json::get<std::string_view>(policy->root(), "maxReceiveCount");
+  const auto arn = json::get<std::string_view>(policy->root(), "deadLetterTargetArn");
+  const auto number = parse_number<std::uint32_t>(count ? count.value() : "");
+  if (!number || !arn) return redrive_policy;
+  json::Writer w;
+  w.begin_object().member("deadLetterTargetArn", arn.value());
+  return w.member("maxReceiveCount", *number).end_object().take();
+}
+
 Result<bool> allows_source(std::string_view redrive_allow_policy, std::string_view source) {
   const Error invalid = invalid_parameter(
       "RedriveAllowPolicy", redrive_allow_policy,

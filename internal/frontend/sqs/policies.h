@@ -15,6 +15,8 @@ struct RedrivePolicy {
 };
 Result<RedrivePolicy> parse_redrive_policy(std::string_view text);
 std::string format_redrive_policy(const RedrivePolicy& policy, std::string_view region);
+// Returns the policy as SQS reports it, whether its count was given as a number or as a string.
+std::string with_count_as_number(std::string redrive_policy);
 
 // Returns whether a RedriveAllowPolicy lets `source` use the queue as its dead-letter queue. Fails
 // if the policy is invalid.

@@ -279,6 +279,8 @@ TextMap attributes_of(const Topic& topic, std::string_view region) {
     out.erase("RedrivePolicy");
   } else if (std::string& text = out["RedrivePolicy"]; !is_redrive_policy_of(topic, text)) {
     text = format_redrive_policy({topic.dead_letter_topic, topic.max_deliveries}, region);
+  } else {
+    text = with_count_as_number(std::move(text));
   }
   return out;
 }

@@ -14,7 +14,7 @@ namespace narad::sqs {
 namespace {
 
 constexpr const char* kToDead =
-    R"({ "maxReceiveCount": "3", "deadLetterTargetArn": "arn:aws:sqs:eu-west-1:123:dead" })";
+    R"({ "maxReceiveCount": 3, "deadLetterTargetArn": "arn:aws:sqs:eu-west-1:123:dead" })";
 
 TEST(SqsAttributes, Import_StoresThoseThatWorkAndNotesTheOthers) {
   api::Options options;
@@ -70,6 +70,15 @@ TEST(SqsAttributes, EachThatIsSet_ReadsBackEqual) {
   EXPECT_EQ(cleared.max_deliveries, 0u);
   EXPECT_FALSE(attributes_of(cleared, "r").contains("RedrivePolicy"));
   EXPECT_FALSE(attributes_of(cleared, "r").contains("Policy"));
+}
+
+TEST(SqsAttributes, RedrivePolicy_ReportsItsCountAsANumber) {
+  const TextMap given{
+      {"RedrivePolicy", R"({"maxReceiveCount":"3","deadLetterTargetArn":"arn:aws:sqs:x:1:dead"})"}};
+  const Topic topic = with_attributes({}, given).value();
+  EXPECT_EQ(attributes_of(topic, "r").at("RedrivePolicy"),
+            R"({"deadLetterTargetArn":"arn:aws:sqs:x:1:dead","maxReceiveCount":3})");
+  EXPECT_EQ(first_difference(topic, given), std::nullopt);
 }
 
 TEST(SqsAttributes, RedrivePolicy_FollowsANativeChange) {

@@ -173,17 +173,18 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
     if (found && (!found.value().empty() || ticket.woken_for_its_partition())) ticket.used();
     co_return found;
   }
-  if (!first || request.local_only || remote_ == nullptr)
+  if (request.local_only || remote_ == nullptr)
     co_return co_await poll_any(request, ticket, unavailable);
   Messages found;
   try {
     if (auto topic = row(request.topic, request.incarnation);
         topic && topic.value()->topic.fair_rules().fair &&
-        co_await poll_by_rank(request, std::move(topic).value(), found)) {
+        co_await poll_by_rank(request, std::move(topic).value(), ticket, found)) {
       // An offer may be out of date, and says nothing about errors.
       if (found.empty()) co_return co_await poll_any(request, ticket, unavailable);
       co_return found;
     }
+    if (!first) co_return co_await poll_any(request, ticket, unavailable);
     found = co_await poll_in_turn(request);
     const bool skipped_here = !found.empty();
     if (!skipped_here) {

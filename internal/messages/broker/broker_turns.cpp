@@ -4,6 +4,7 @@
 #include <iterator>
 #include <utility>
 
+#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/broker.h"
 #include "pkg/async/concurrent_tasks.h"
 
@@ -62,7 +63,7 @@ Task<void> Broker::probe_owners(const ConsumeRequest& request, std::vector<std::
 }
 
 Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicRowPtr topic,
-                                Messages& found) {
+                                delivery::Waiters::Ticket& ticket, Messages& found) {
   std::vector<std::string> owners = owners_elsewhere(*topic);
   std::erase_if(owners, [this](const std::string& owner) { return !answers_soon(owner); });
   if (owners.empty()) co_return false;
@@ -89,22 +90,26 @@ Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicR
   sources.push_back({id_of(node_id_), here.best});
   // A slow owner keeps its turn, and the batch ends short. Others would fill it with worse ranks.
   Deadline until = Deadline::after(env_, OwnerTurns::kRankedFillTime);
-  for (std::size_t calls = 0; calls < 3 * sources.size(); ++calls) {
+  const bool leaves_rule = local_.feature_level() < kSpareTurnsFeatureLevel;
+  for (std::size_t calls = 0; calls < 3 * (sources.size() + kLastPriority); ++calls) {
     if (!found.empty() && until.passed(env_)) break;
     std::optional<ConsumeRequest> rest = rest_of(request, found);
+    if (!rest) break;
     const auto turn =
-        rest ? turns_of(request).fair.choose(sources, {{}, request.max, rest->max}) : std::nullopt;
+        turns_of(request).fair.choose(sources, {{}, request.max, rest->max, leaves_rule});
     if (!turn) break;
     rest->max = turn->max;
     rest->fair = turn->terms;
     const auto source = std::ranges::find(sources, turn->id, &FairTurns::Source::id);
     Messages more;
     FairOffer next;
-    if (source + 1 == sources.end()) {
+    const bool is_here = source + 1 == sources.end();
+    const std::string owner =
+        is_here ? "" : owners[static_cast<std::size_t>(source - sources.begin())];
+    if (is_here) {
       if (auto part = co_await poll_here(*rest, nullptr)) more = std::move(part).value();
       if (found.size() + more.size() < request.max) next = local_.offers_of(*topic).best;
     } else {
-      const std::string& owner = owners[static_cast<std::size_t>(source - sources.begin())];
       more = co_await ask_briefly(owner, std::move(*rest), {turns_of(request).patience(owner)});
       if (answers_soon(owner)) {
         next = turns_of(request).source_of(owner, turn->id).offer;
@@ -112,10 +117,11 @@ Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicR
         until = Deadline::after(env_, Nanos(0));
       }
     }
-    turns_of(request).fair.on_leased(*turn, static_cast<std::uint32_t>(more.size()));
-    // A source that has refused what it still offers is frozen or failing.
-    const bool refused = more.empty() && !turn->terms.oldest_first;
-    source->offer = refused && next.next <= source->offer.next ? FairOffer() : next;
+    const auto leased = static_cast<std::uint32_t>(more.size());
+    turns_of(request).fair.on_leased(*turn, leased);
+    source->offer = turn->offer_after(source->offer, next, leased);
+    // A wake-up for the message of another source goes to the next waiter.
+    if (leased > 0 && owner == ticket.notified_by()) ticket.used();
     if (found.empty()) until = Deadline::after(env_, OwnerTurns::kRankedFillTime);
     std::ranges::move(more, std::back_inserter(found));
   }

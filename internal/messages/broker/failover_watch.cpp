@@ -14,6 +14,14 @@ bool FailoverWatch::is_replicated(const std::string& topic) const {
 Task<void> FailoverWatch::run() {
   const auto wake = [this](const metastore::TopicRow* before, const metastore::TopicRow* now) {
     if (before == nullptr || now == nullptr) return;
+    // Otherwise the keys would gain tokens at the old rate until the next consume.
+    if (before->topic.fair && before->topic.fair_rules() != now->topic.fair_rules()) {
+      for (std::uint32_t p = 0; p < now->topic.partitions; ++p) {
+        const auto open = partitions_.find_open({now->topic.name, PartitionId(p)});
+        if (open && open->incarnation == now->topic.incarnation)
+          open->delivery->set_fair_rules(now->topic.fair_rules());
+      }
+    }
     const bool resumed = before->topic.paused && !now->topic.paused;
     if (resumed || before->topic.fair_rules() != now->topic.fair_rules() ||
         (now->topic.replicated() &&

@@ -8,105 +8,231 @@ namespace narad::broker {
 namespace {
 
 constexpr std::uint32_t kKeysMax = 1 << 16;  // more than any batch
+// A rotation advances this far while each partition gets one spare turn.
+constexpr std::uint64_t kRoundLength = 1U << 16U;
 
 std::uint32_t capped(std::uint64_t number) {
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(number, UINT32_MAX));
 }
 
-// REQUIRES: the source has a message.
-FairRank rank_of(const FairTurns::Source& source) {
-  FairRank rank = source.offer.next.value_or(FairRank());
-  if (source.attended) rank.leases = capped(std::uint64_t{rank.leases} * 3 / 2);
-  return rank;
-}
+// The leader of a source, under some terms.
+struct Claim {
+  FairRank rank;
+  std::chrono::microseconds idle;
+};
 
-// Likewise, an owner with consumers must have kept its key waiting clearly longer.
-std::chrono::microseconds idle_of(const FairTurns::Source& source) {
-  const std::chrono::microseconds idle = source.offer.idle;
-  if (!source.attended || idle == std::chrono::microseconds::max()) return idle;
-  return idle / 3 * 2 - std::chrono::milliseconds(2);
+std::optional<Claim> claim_of(const FairTurns::Source& source, const FairTerms& terms) {
+  const std::uint8_t priority =
+      terms.overtakes ? terms.worst.priority : source.offer.next().value_or(FairRank()).priority;
+  const FairOffer::Line& line = source.offer.lines[priority];
+  if (!line.waits()) return std::nullopt;
+  Claim claim{{priority, line.leases}, line.idle};
+  if (!source.attended) return claim;
+  // An owner with consumers must have clearly fewer leases, or have waited clearly longer.
+  claim.rank.leases = capped(std::uint64_t{line.leases} * 3 / 2);
+  if (line.idle != std::chrono::microseconds::max())
+    claim.idle = line.idle / 3 * 2 - std::chrono::milliseconds(2);
+  return claim;
 }
 
 }  // namespace
 
-bool is_better(const FairOffer& a, const FairOffer& b) {
-  return a.next && (!b.next || std::tie(*a.next, b.idle) < std::tie(*b.next, a.idle));
-}
-
 void add_offer(FairOffer& all, const FairOffer& more) {
-  const bool has_tenants = all.has_tenants || more.has_tenants;
-  if (is_better(more, all)) all = more;
-  all.has_tenants = has_tenants;
+  all.has_tenants = all.has_tenants || more.has_tenants;
+  for (unsigned priority = kFirstPriority; priority <= kLastPriority; ++priority) {
+    FairOffer::Line& sum = all.lines[priority];
+    const FairOffer::Line& line = more.lines[priority];
+    if (line.waits() &&
+        (!sum.waits() || std::tie(line.leases, sum.idle) < std::tie(sum.leases, line.idle))) {
+      sum.leases = line.leases;
+      sum.idle = line.idle;
+    }
+    sum.partitions += line.partitions;
+    sum.keys += line.keys;
+    sum.held += line.held;
+    sum.debt += line.debt;
+  }
 }
 
-FairTurns::Served FairTurns::served(const Source& source) const {
-  const auto found = served_.find(source.id);
-  return found == served_.end() ? Served() : found->second;
+std::uint32_t FairTurns::SpareCount::for_leader(std::uint32_t room) const {
+  const std::int64_t spare = std::max<std::int64_t>(leases + room, 0) / kSpareEvery;
+  return room - static_cast<std::uint32_t>(std::min<std::int64_t>(spare, room));
+}
+
+std::uint32_t FairTurns::SpareCount::take(std::uint32_t room) {
+  const std::int64_t spare = std::clamp<std::int64_t>(leases / (kSpareEvery - 1), 0, room);
+  leases -= spare * kSpareEvery;
+  return static_cast<std::uint32_t>(spare);
+}
+
+FairOffer FairTurns::Turn::offer_after(const FairOffer& before, FairOffer now,
+                                       std::uint32_t leases) const {
+  if (leases > 0 || terms.is_spare()) return now;
+  if (!terms.overtakes) return now.next() <= before.next() ? FairOffer() : now;
+  now.lines[terms.worst.priority].partitions = now.lines[terms.worst.priority].keys = 0;
+  return now;
 }
 
 std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources,
                                                  const Request& request) {
-  const auto claim = [this](const Source& source) {
-    return std::tuple(rank_of(source), -idle_of(source), source.attended, served(source).by_rank);
-  };
-  const auto goes_before = [&claim](const Source& a, const Source* b) {
-    return b == nullptr || claim(a) < claim(*b);
-  };
+  if (request.terms.turn == FairTerms::Turn::leader) return leader_turn(sources, request);
+  if (request.terms.turn == FairTerms::Turn::spare)
+    return spare_turn(sources, request.terms, request.room);
+  FairOffer all;
+  for (const Source& source : sources) add_offer(all, source.offer);
+  const std::optional<FairRank> best = all.next();
+  if (!best || (*best > request.terms.worst && !request.terms.is_spare())) return std::nullopt;
+  std::optional<Turn> turn = request.leaves_rule_to_sources
+                                 ? leave_rule_to(sources, *best, request)
+                                 : apply_rule(sources, all, *best, request);
+  if (turn) turn->counts = true;
+  return turn;
+}
+
+std::optional<FairTurns::Turn> FairTurns::apply_rule(std::span<const Source> sources,
+                                                     const FairOffer& all, FairRank best,
+                                                     const Request& request) {
+  const auto [priority, max] = choose_priority(all, best.priority, request);
+  const bool overtakes = priority != best.priority;
+  const FairOffer::Line& line = all.lines[priority];
+  const std::uint32_t spare = lines_[priority].among_keys.take(max);
+  const FairRank worst = overtakes ? FairTerms().worst : request.terms.worst;
+  std::optional<Turn> turn;
+  if (request.terms.is_spare() && !overtakes) {
+    // The caller's leader may have a better priority, which any lease here overtakes.
+    const std::uint32_t leases = worst.priority < priority ? 0 : std::min(best, worst).leases;
+    turn = spare_turn(sources, {{priority, leases}, FairTerms::Turn::spare}, max);
+  } else if (spare > 0 && line.keys > 1) {
+    turn = spare_turn(sources, {{priority, line.leases}, FairTerms::Turn::spare, overtakes}, spare);
+  }
+  const FairTerms terms{std::min(worst, {priority, UINT32_MAX}), FairTerms::Turn::leader,
+                        overtakes};
+  if (!turn) turn = leader_turn(sources, {terms, request.max, max});
+  if (turn && overtakes) lines_[priority].granted -= turn->max;
+  return turn;
+}
+
+// The spare turns visit every source, whatever priority it offers.
+std::optional<FairTurns::Turn> FairTurns::leave_rule_to(std::span<const Source> sources,
+                                                        FairRank best, const Request& request) {
+  std::optional<Turn> turn;
+  if (const std::uint32_t spare = lines_[best.priority].among_keys.take(request.room); spare > 0)
+    turn = spare_turn(sources, {best, FairTerms::Turn::own_spare}, spare);
+  if (turn) return turn;
+  return leader_turn(sources, {{{best.priority, UINT32_MAX}}, request.max, request.room});
+}
+
+FairTurns::Share FairTurns::choose_priority(const FairOffer& all, std::uint8_t leader,
+                                            const Request& request) {
+  bool is_contested = false;
+  for (unsigned priority = kFirstPriority; priority <= kLastPriority; ++priority) {
+    const bool contests = priority > leader && all.lines[priority].waits();
+    if (!contests) lines_[priority].granted = 0;
+    is_contested = is_contested || contests;
+  }
+  // A batch takes its spare turns last, when the leader's leases in it offset the others' debts.
+  const std::uint32_t room = request.room;
+  if (!is_contested || room == request.max || among_priorities_.for_leader(room) == 0) {
+    for (std::uint32_t left = among_priorities_.take(room); left > 0; --left)
+      grant_spare_turn(all, leader);
+  }
+  for (std::uint8_t priority = leader; priority <= kLastPriority; ++priority) {
+    if (lines_[priority].granted > 0) return {priority, std::min(lines_[priority].granted, room)};
+  }
+  return {leader, is_contested ? std::max(among_priorities_.for_leader(room), 1U) : room};
+}
+
+void FairTurns::grant_spare_turn(const FairOffer& all, std::uint8_t leader) {
+  // A large pool of workers needs that many leases to keep up a tenth of the deliveries.
+  const std::uint64_t free = all.lines[leader].held / (kSpareEvery - 1);
+  std::uint64_t earliest = ++spare_turns_ + 1, place = 0;
+  Line* winner = nullptr;
+  for (unsigned priority = leader + 1U; priority <= kLastPriority; ++priority) {
+    if (!all.lines[priority].waits()) continue;
+    Line& line = lines_[priority];
+    const std::uint64_t debt = std::uint64_t{all.lines[priority].debt} + line.granted;
+    const std::uint64_t due = due_turn(line.last, debt - std::min(debt, free), ++place);
+    if (due >= earliest) continue;
+    earliest = due;
+    winner = &line;
+  }
+  if (winner == nullptr) return;
+  winner->last = spare_turns_;
+  ++winner->granted;
+}
+
+std::optional<FairTurns::Turn> FairTurns::leader_turn(std::span<const Source> sources,
+                                                      const Request& request) {
+  using Order = std::tuple<FairRank, std::chrono::microseconds, bool, std::uint64_t>;
   const Source* best = nullptr;
-  const Source* second = nullptr;
-  const Source* by_age = nullptr;
+  std::optional<Order> first, second;
   std::uint64_t keys = 0;
   for (const Source& source : sources) {
-    if (!source.offer.next) continue;
-    keys += served(source).keys;
-    if (!source.attended && (by_age == nullptr || served(source).by_age < served(*by_age).by_age))
-      by_age = &source;
-    if (goes_before(source, best)) {
-      second = std::exchange(best, &source);
-    } else if (goes_before(source, second)) {
-      second = &source;
+    const std::optional<Claim> claim = claim_of(source, request.terms);
+    if (!claim) continue;
+    const Served& served = served_[source.id];
+    keys += served.keys;
+    const Order order(claim->rank, -claim->idle, source.attended, served.by_rank);
+    if (!first || order < *first) {
+      second = std::exchange(first, order);
+      best = &source;
+    } else if (!second || order < *second) {
+      second = order;
     }
   }
-  if (best == nullptr) return std::nullopt;
-  if (request.terms.oldest_first)
-    return Turn{(by_age != nullptr ? by_age : best)->id, request.terms, request.room};
-  if (rank_of(*best) > request.terms.worst) return std::nullopt;
+  if (!first || std::get<0>(*first) > request.terms.worst) return std::nullopt;
   Turn turn{best->id, request.terms, request.room};
-  if (second == nullptr) return turn;
-  turn.counts = request.terms == FairTerms();
-  const std::uint32_t owed = capped(ranked_leases_ / (kOldestEvery - 1));
-  if (turn.counts && owed > 0 && by_age != nullptr) {
-    ranked_leases_ %= kOldestEvery - 1;
-    served_[by_age->id].by_age = ++turns_;
-    return Turn{by_age->id, {rank_of(*best), true}, std::min(owed, request.room), true};
-  }
-  if (turn.counts && std::exchange(served_[best->id].missed_by_age, false))
-    return Turn{best->id, {best->offer.next.value_or(FairRank()), true}, 1, true, 0, true};
+  if (!second) return turn;
   // Each key may take its share of a batch at once, which keeps the calls few.
-  FairRank worst = rank_of(*second);
+  FairRank worst = std::get<0>(*second);
   worst.leases = capped(worst.leases + (request.max - 1) / std::max<std::uint64_t>(keys, 1));
-  turn.terms.worst = std::min(worst, request.terms.worst);
-  if (const FairRank first = best->offer.next.value_or(FairRank());
-      first.priority == turn.terms.worst.priority && first <= turn.terms.worst)
-    turn.depth = capped(std::uint64_t{turn.terms.worst.leases} - first.leases + 1);
+  turn.terms.worst = worst = std::min(worst, request.terms.worst);
+  const std::uint8_t priority = std::get<0>(*first).priority;
+  if (priority == worst.priority && worst.leases != UINT32_MAX)
+    turn.depth = worst.leases - best->offer.lines[priority].leases + 1;
+  return turn;
+}
+
+// Each source gets its turns by the number of its partitions. One that begins to wait joins the
+// present round, so it cannot make up for the turns that it has missed.
+std::optional<FairTurns::Turn> FairTurns::spare_turn(std::span<const Source> sources,
+                                                     FairTerms terms, std::uint32_t max) {
+  const std::uint8_t priority = terms.worst.priority;
+  std::optional<Turn> turn;
+  std::uint64_t* earliest = nullptr;
+  std::uint32_t partitions = 1;
+  for (const Source& source : sources) {
+    const std::uint32_t waiting = terms.turn == FairTerms::Turn::spare
+                                      ? source.offer.lines[priority].partitions
+                                      : static_cast<std::uint32_t>(source.offer.next().has_value());
+    if (waiting == 0 || source.attended) continue;
+    std::uint64_t& round = served_[source.id].round[priority];
+    if (earliest != nullptr && round >= *earliest) continue;
+    turn = Turn{source.id, terms, max};
+    earliest = &round;
+    partitions = waiting;
+  }
+  if (!turn) return turn;
+  lines_[priority].round = std::max(lines_[priority].round, *earliest);
+  *earliest = lines_[priority].round + max * kRoundLength / partitions;
   return turn;
 }
 
 void FairTurns::on_leased(const Turn& turn, std::uint32_t leases) {
-  if (turn.is_late) return;
   Served& source = served_[turn.id];
-  if (!turn.terms.oldest_first) {
-    source.by_rank = ++turns_;
-  } else if (leases > 0 || turn.counts) {  // otherwise the next source takes this turn
-    source.by_age = ++turns_;
-    source.missed_by_age = leases == 0;
-  }
+  if (!turn.terms.is_spare()) source.by_rank = ++turns_;
   if (turn.depth > 0 && leases > 0) {
     const std::uint32_t keys = (leases - 1) / turn.depth + 1;
     // A turn that fills the batch shows only a lower limit. The next one is then made shorter.
     source.keys = leases < turn.max ? keys : std::min(2 * std::max(source.keys, keys), kKeysMax);
   }
-  if (turn.counts && !turn.terms.oldest_first) ranked_leases_ += leases;
+  if (!turn.counts) return;
+  Line& line = lines_[turn.terms.worst.priority];
+  line.among_keys.leases += leases;
+  if (turn.terms.turn < FairTerms::Turn::leader) return;
+  among_priorities_.leases += leases;
+  if (turn.terms.overtakes) line.granted += turn.max - leases;
+  if (leases > 0) line.last = spare_turns_;
 }
 
 }  // namespace narad::broker

@@ -1,9 +1,8 @@
 #pragma once
-// FairTurns decides which source of a fair topic serves a consume: which partition of this node, or
-// which owner. The source with the best offer serves until another's is better. Every tenth lease
-// goes to the oldest message of each source in turn, so that no priority starves. Only the highest
-// level that has a choice counts those. A source that cannot take that turn gets it with its next
-// turn by rank. Pure.
+// FairTurns applies the rule of a fair topic to its sources, which are the partitions of this node
+// or the owners. It decides which priority a consume gets, whether it is a spare turn, and which
+// source serves it. Only the highest level counts spare turns; a lower one finds the partition for
+// the terms that it is given. Pure. See docs/internals/fair.md.
 #include <cstdint>
 #include <map>
 #include <optional>
@@ -13,8 +12,6 @@
 
 namespace narad::broker {
 
-// Whether `a` has a message, and a better claim to the next lease than `b`.
-bool is_better(const FairOffer& a, const FairOffer& b);
 // Makes `all` the offer of its sources and one more.
 void add_offer(FairOffer& all, const FairOffer& more);
 
@@ -23,42 +20,75 @@ class FairTurns {
   struct Source {
     std::uint32_t id = 0;
     FairOffer offer;
-    // It is another node, with consumers of its own. A call to it costs more than it gains, unless
-    // its claim is clearly better.
+    // It is another node, with consumers of its own, which give its keys their spare turns. A call
+    // to it costs more than it gains, unless its claim is clearly better.
     bool attended = false;
   };
   struct Request {
     FairTerms terms;
     std::uint32_t max = 1;   // of the whole batch
     std::uint32_t room = 1;  // that is left in it
+    // The sources are owners below feature level 14, which offer only their best priority.
+    bool leaves_rule_to_sources = false;
   };
   struct Turn {
     std::uint32_t id = 0;
     FairTerms terms;
     std::uint32_t max = 1;
-    bool counts = false;      // towards the next turn of the oldest
     std::uint32_t depth = 0;  // the leases that `terms` allow each key; 0 if they set no limit
-    bool is_late = false;     // it is a turn of the oldest that the source has missed
+    bool counts = false;      // towards the next spare turns
+
+    // Returns what the source offers for the rest of the batch. One that has refused what it still
+    // offers is frozen or failing.
+    FairOffer offer_after(const FairOffer& before, FairOffer now, std::uint32_t leases) const;
   };
 
-  // Returns nullopt if no source has a message that the request's terms allow. A turn of the oldest
-  // is given once, so that concurrent requests do not all take it.
+  // Returns nullopt if no source has a message that the request's terms allow. A spare turn is
+  // given once, so that concurrent requests do not all take it.
   std::optional<Turn> choose(std::span<const Source> sources, const Request& request);
-  // Call after each turn. A turn of the oldest may lease nothing although its source has messages.
+  // Call after each turn. A spare turn may lease nothing although its source has messages.
   void on_leased(const Turn& turn, std::uint32_t leases);
 
  private:
-  struct Served {
-    std::uint64_t by_rank = 0;  // the numbers of a source's last turns
-    std::uint64_t by_age = 0;
-    std::uint32_t keys = 1;  // about how many of its keys shared those turns
-    bool missed_by_age = false;
+  // Makes each tenth lease a spare turn.
+  struct SpareCount {
+    // Returns how many leases go to the leader, if the spare turns are the last of that many.
+    std::uint32_t for_leader(std::uint32_t room) const;
+    // Returns the spare turns that are due within that many leases, and gives them only once.
+    std::uint32_t take(std::uint32_t room);
+    std::int64_t leases = 0;  // that no spare turn has made up for
   };
-  Served served(const Source& source) const;
+  struct Line {
+    std::uint64_t last = 0;     // the spare turn in which the priority was last served
+    std::uint32_t granted = 0;  // the spare turns that it has won, and has yet to use
+    SpareCount among_keys;
+    std::uint64_t round = 0;  // how far the rotation of those turns has come
+  };
+  struct Served {
+    std::uint64_t by_rank = 0;        // the number of a source's last turn
+    std::uint32_t keys = 1;           // about how many of its keys shared those turns
+    ByPriority<std::uint64_t> round;  // from which it gets its next spare turn
+  };
+  struct Share {
+    std::uint8_t priority;
+    std::uint32_t max;
+  };
+
+  std::optional<Turn> apply_rule(std::span<const Source> sources, const FairOffer& all,
+                                 FairRank best, const Request& request);
+  std::optional<Turn> leave_rule_to(std::span<const Source> sources, FairRank best,
+                                    const Request& request);
+  Share choose_priority(const FairOffer& all, std::uint8_t leader, const Request& request);
+  void grant_spare_turn(const FairOffer& all, std::uint8_t leader);
+  std::optional<Turn> leader_turn(std::span<const Source> sources, const Request& request);
+  std::optional<Turn> spare_turn(std::span<const Source> sources, FairTerms terms,
+                                 std::uint32_t max);
 
   std::map<std::uint32_t, Served> served_;
   std::uint64_t turns_ = 0;
-  std::uint64_t ranked_leases_ = 0;  // that no turn of the oldest has made up for
+  SpareCount among_priorities_;
+  std::uint64_t spare_turns_ = 0;  // of those
+  ByPriority<Line> lines_;
 };
 
 }  // namespace narad::broker

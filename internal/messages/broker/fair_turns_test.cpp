@@ -13,20 +13,29 @@ using namespace std::chrono_literals;
 
 FairTurns::Source fair_source(std::uint32_t id, FairRank rank,
                               std::chrono::microseconds idle = 0us) {
-  return {id, {rank, idle, true}};
+  FairTurns::Source source{id, {.has_tenants = true}};
+  source.offer.lines[rank.priority] = {1, 1, rank.leases, idle};
+  return source;
 }
 
-// Returns the sources of that many single leases, while no offer changes. A letter is a turn of the
-// oldest.
-std::string turns_of(const std::vector<FairTurns::Source>& sources, int leases) {
+// Returns the sources of that many single leases, while no offer changes. A letter is a spare turn
+// among keys.
+std::string turns_of(const std::vector<FairTurns::Source>& sources, int leases,
+                     FairTurns::Request request = {}) {
   FairTurns turns;
   std::string ids;
   for (; leases > 0; --leases) {
-    const FairTurns::Turn turn = turns.choose(sources, {}).value();
+    const FairTurns::Turn turn = turns.choose(sources, request).value();
     turns.on_leased(turn, 1);
-    ids += static_cast<char>((turn.terms.oldest_first ? 'a' : '0') + turn.id);
+    ids += static_cast<char>((turn.terms.is_spare() ? 'a' : '0') + turn.id);
   }
   return ids;
+}
+
+// Returns the letters and the digits from 1 on.
+std::string without_first(std::string turns) {
+  std::erase(turns, '0');
+  return turns;
 }
 
 TEST(FairTurns, BestOffer_ServesUntilTheSecondIsBetter) {
@@ -44,34 +53,95 @@ TEST(FairTurns, EqualRanks_GoByTheLongestWaitAndThenInRounds) {
   EXPECT_EQ(turns_of({fair_source(0, {}), fair_source(1, {}), fair_source(2, {})}, 6), "012012");
 }
 
-TEST(FairTurns, EveryTenthLease_GoesToTheOldestOfEachSourceInTurn) {
-  EXPECT_EQ(turns_of({fair_source(0, {1, 0}), fair_source(1, {5, 0})}, 30),
-            "000000000a000000000b000000000a");
-  EXPECT_EQ(turns_of({fair_source(0, {1, 0})}, 20), std::string(20, '0')) << "it counts by itself";
+TEST(FairTurns, SpareTurnsAmongKeys_VisitEachPartitionInTurn) {
+  std::vector sources{fair_source(0, {3, 0}), fair_source(1, {3, 9})};
+  EXPECT_EQ(turns_of(sources, 30), "000000000a000000000b000000000a");
+  sources[1].offer.lines[3].partitions = 2;
+  EXPECT_EQ(without_first(turns_of(sources, 60)), "abbabb");
+  sources[1].attended = true;
+  EXPECT_EQ(without_first(turns_of(sources, 30)), "aaa");
+  EXPECT_EQ(turns_of({sources[0]}, 20), std::string(20, '0')) << "one key needs none";
 }
 
-TEST(FairTurns, TurnOfTheOldest_ThatABusyKeyCannotTake_ComesWithItsNextTurn) {
-  std::vector sources{fair_source(0, {1, 1}), fair_source(1, {1, 0})};
+TEST(FairTurns, SourceThatBeginsToWait_DoesNotMakeUpForMissedSpareTurns) {
+  const std::vector sources{fair_source(0, {}), fair_source(1, {})};
+  const FairTurns::Request spare{{{}, FairTerms::Turn::spare}};
   FairTurns turns;
-  const auto take = [&](std::uint32_t leases) {
-    const FairTurns::Turn turn = turns.choose(sources, {}).value();
-    turns.on_leased(turn, leases);
-    return static_cast<char>((turn.terms.oldest_first ? 'a' : '0') + turn.id);
-  };
-  EXPECT_EQ(take(kOldestEvery - 1), '1');
-  EXPECT_EQ(take(0), 'a');
-  EXPECT_EQ(take(1), '1');
-  std::swap(sources[0].offer, sources[1].offer);
-  EXPECT_EQ(take(0), 'a');
-  EXPECT_EQ(take(1), '0') << "it is offered once";
+  for (int n = 0; n < 100; ++n) (void)turns.choose(std::span(sources).first(1), spare);
+  std::string ids;
+  for (int n = 0; n < 5; ++n) ids += std::to_string(turns.choose(sources, spare).value().id);
+  EXPECT_EQ(ids, "10101");
 }
 
-TEST(FairTurns, TurnOfTheOldest_GoesToOneOfTheConcurrentRequests) {
+TEST(FairTurns, SpareTurnsAmongPriorities_GoByTheirPlaces) {
+  const std::string served =
+      turns_of({fair_source(0, {1, 0}), fair_source(1, {3, 0}), fair_source(2, {5, 0})}, 900);
+  EXPECT_TRUE(served.starts_with("000000000100000000010000000002")) << served;
+  EXPECT_EQ(std::ranges::count(served, '1'), 60);
+  EXPECT_EQ(std::ranges::count(served, '2'), 30);
+}
+
+TEST(FairTurns, EndlessJobsOfAWorsePriority_GainWorkersEverMoreSlowly) {
+  std::vector sources{fair_source(0, {1, 0}), fair_source(1, {3, 0})};
+  FairTurns turns;
+  std::vector<int> gained;
+  for (int lease = 1; lease <= 3'000; ++lease) {
+    const FairTurns::Turn turn = turns.choose(sources, {}).value();
+    turns.on_leased(turn, 1);
+    if (!turn.terms.overtakes) continue;
+    gained.push_back(lease);
+    ++sources[1].offer.lines[3].debt;
+  }
+  EXPECT_EQ(gained, (std::vector{10, 90, 360, 1'000, 2'250}));
+}
+
+TEST(FairTurns, Batches_GiveTheirLastTenthToAWorsePriority) {
+  std::vector sources{fair_source(0, {1, 0}), fair_source(1, {3, 0})};
+  FairTurns turns;
+  for (int batch = 0; batch < 3; ++batch) {
+    sources[0].offer.lines[1].held = 0;
+    const FairTurns::Turn first = turns.choose(sources, {{}, 100, 100}).value();
+    EXPECT_EQ(std::pair(first.id, first.max), std::pair(0U, 90U));
+    turns.on_leased(first, 90);
+    sources[0].offer.lines[1].held = 90;
+    const FairTurns::Turn last = turns.choose(sources, {{}, 100, 10}).value();
+    EXPECT_EQ(std::pair(last.id, last.max), std::pair(1U, 10U));
+    turns.on_leased(last, 10);
+  }
+}
+
+TEST(FairTurns, BatchesCutToOneMessage_StillHaveEveryTenthSpare) {
+  EXPECT_EQ(turns_of({fair_source(0, {1, 0}), fair_source(1, {5, 0})}, 30, {{}, 50, 50}),
+            "000000000100000000010000000001");
+}
+
+TEST(FairTurns, SpareTurn_GoesToOneOfTheConcurrentRequestsAndOutlastsARefusal) {
   const std::vector sources{fair_source(0, {1, 0}), fair_source(1, {5, 0})};
   FairTurns turns;
-  turns.on_leased(turns.choose(sources, {}).value(), kOldestEvery - 1);
-  EXPECT_TRUE(turns.choose(sources, {}).value().terms.oldest_first);
-  EXPECT_FALSE(turns.choose(sources, {}).value().terms.oldest_first);
+  turns.on_leased(turns.choose(sources, {}).value(), kSpareEvery - 1);
+  const FairTurns::Turn spare = turns.choose(sources, {}).value();
+  EXPECT_TRUE(spare.terms.overtakes);
+  EXPECT_FALSE(turns.choose(sources, {}).value().terms.overtakes);
+  turns.on_leased(spare, 0);
+  EXPECT_TRUE(turns.choose(sources, {}).value().terms.overtakes);
+}
+
+TEST(FairTurns, RefusalOfAWorsePriority_LeavesTheSourceItsBetterOnes) {
+  FairOffer offer = fair_source(0, {1, 0}).offer;
+  add_offer(offer, fair_source(0, {5, 0}).offer);
+  const FairTurns::Turn overtaking{0, {{5, 9}, FairTerms::Turn::leader, true}};
+  EXPECT_EQ(overtaking.offer_after(offer, offer, 0), fair_source(0, {1, 0}).offer);
+  EXPECT_FALSE(FairTurns::Turn().offer_after(offer, offer, 0).next());
+}
+
+TEST(FairTurns, BelowLevel14_EverySourceGetsSpareTurnsAndAppliesTheRuleItself) {
+  const std::vector sources{fair_source(0, {1, 0}), fair_source(1, {5, 0})};
+  const FairTurns::Request old{.terms = {}, .leaves_rule_to_sources = true};
+  EXPECT_EQ(turns_of(sources, 30, old), "000000000a000000000b000000000a");
+  EXPECT_EQ(FairTurns().choose(sources, old).value().terms.turn, FairTerms::Turn::own);
+  const FairTurns::Request spare{{{1, 7}, FairTerms::Turn::own_spare}};
+  EXPECT_EQ(FairTurns().choose(std::span(sources).last(1), spare).value().terms,
+            (FairTerms{{5, 0}, FairTerms::Turn::spare}));
 }
 
 TEST(FairTurns, Batches_AreSharedByKeyAndNotBySource) {
@@ -90,7 +160,7 @@ TEST(FairTurns, Batches_AreSharedByKeyAndNotBySource) {
         const FairTurns::Turn turn = turns.choose(sources, {{}, kBatch, room}).value();
         const std::uint32_t allowed = (turn.terms.worst.leases + 1) * keys[turn.id];
         const std::uint32_t leases =
-            turn.terms.oldest_first ? 0 : std::min(turn.max, allowed - leased[turn.id]);
+            turn.terms.is_spare() ? 0 : std::min(turn.max, allowed - leased[turn.id]);
         turns.on_leased(turn, leases);
         leased[turn.id] += leases;
         total[turn.id] += leases;

@@ -146,7 +146,10 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   const bool leases = purpose == Purpose::lease || purpose == Purpose::dead_letter;
   // Polls are frequent, and must not open a partition that has nothing for them.
   if (leases || !assignment.used) {
-    NARAD_CO_TRY(const bool may, storage::may_serve(purpose, standing(row, id)));
+    const storage::Standing before = standing(row, id);
+    // After a crash, the stored metadata may be from before the partition's first commit.
+    if (!assignment.used && !before.has_leader) co_return storage::not_confirmed();
+    NARAD_CO_TRY(const bool may, storage::may_serve(purpose, before));
     if (!may || !assignment.used) co_return std::optional<storage::Pin>();
   }
   NARAD_CO_TRY(storage::Pin pin,
@@ -232,10 +235,10 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   std::uint32_t failed = 0;
   Unsent unsent{env_, *this, topic->topic};
   std::vector<LeasedMessage>& messages = unsent.messages;
-  if (!pinned && topic->topic.fair_rules().fair) {
-    if (Offers offers = offers_of(*topic);
+  if (topic->topic.fair_rules().fair) {
+    if (Offers offers = offers_of(*topic, pinned);
         offers.best.has_tenants || !offers.unprepared.empty() || terms.fair != FairTerms())
-      co_await consume_by_rank(topic, max, terms, std::move(offers), messages);
+      co_await consume_by_rank(topic, pinned, max, terms, std::move(offers), messages);
   }
   if (!messages.empty() || terms.fair != FairTerms()) co_return std::exchange(messages, {});
   Nanos first_lease{0};

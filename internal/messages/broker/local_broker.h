@@ -72,7 +72,7 @@ class LocalBroker {
     std::vector<PartitionId> unprepared;  // closed, or still to be scanned
   };
   // The same for each partition. REQUIRES: the topic is fair.
-  Offers offers_of(const metastore::TopicRow& row);
+  Offers offers_of(const metastore::TopicRow& row, std::optional<PartitionId> pinned = {});
   Task<void> prepare_offers(metastore::TopicRowPtr row, std::vector<PartitionId> partitions);
   // See wire::KeysCall. Errors: not_found, not_owner, unavailable.
   Task<Result<KeyList>> keys(wire::KeysCall call);
@@ -222,8 +222,9 @@ class LocalBroker {
                                                         DeliveryLimits* limits = nullptr);
   // Leases from the partitions of a fair topic in the order of their offers, and ignores their
   // errors. If they have no tenants and the terms are open, it leaves that to the caller.
-  Task<void> consume_by_rank(metastore::TopicRowPtr row, std::uint32_t max, const LeaseTerms& terms,
-                             Offers offers, std::vector<LeasedMessage>& messages);
+  Task<void> consume_by_rank(metastore::TopicRowPtr row, std::optional<PartitionId> pinned,
+                             std::uint32_t max, const LeaseTerms& terms, Offers offers,
+                             std::vector<LeasedMessage>& messages);
   static delivery::ConsumeOptions options_of(const Topic& topic, const LeaseTerms& terms);
   static delivery::LeaseCaps caps_of(const Topic& topic);
   delivery::RetryRules retry_rules_of(const Topic& topic);
@@ -268,7 +269,7 @@ class LocalBroker {
     std::uint32_t next = 0;  // where the next unpinned consume begins
     std::optional<Nanos> attended_at;
     Nanos takes_exhausted_until = Nanos::min();
-    FairTurns fair;
+    std::map<std::optional<PartitionId>, FairTurns> fair;  // by the partition that a consume names
   };
   PerTopic<Rotation> rotations_;
   std::function<Nanos()> commit_delay_;  // may be empty

@@ -14,12 +14,14 @@ constexpr Nanos kListTime = std::chrono::seconds(2);
 
 }  // namespace
 
-LocalBroker::Offers LocalBroker::offers_of(const metastore::TopicRow& row) {
+LocalBroker::Offers LocalBroker::offers_of(const metastore::TopicRow& row,
+                                           std::optional<PartitionId> pinned) {
   Offers offers;
   TopicPartition id{row.topic.name, PartitionId(0)};
   for (const Assignment& assignment : row.assignments) {
-    const auto open =
-        assignment.owner_node == node_id_ && assignment.used ? partitions_.find_open(id) : nullptr;
+    const bool counts = assignment.owner_node == node_id_ && assignment.used &&
+                        pinned.value_or(id.partition) == id.partition;
+    const auto open = counts ? partitions_.find_open(id) : nullptr;
     if (open && open->incarnation == row.topic.incarnation) {
       delivery::Delivery& consumers = *open->delivery;
       apply_settings(consumers, row.topic);
@@ -31,7 +33,7 @@ LocalBroker::Offers LocalBroker::offers_of(const metastore::TopicRow& row) {
         offers.sources.push_back({id.partition.value(), offer});
         add_offer(offers.best, offer);
       }
-    } else if (assignment.owner_node == node_id_ && assignment.used) {
+    } else if (counts) {
       offers.unprepared.push_back(id.partition);
     }
     id.partition = id.partition.next();
@@ -51,16 +53,17 @@ Task<void> LocalBroker::prepare_offers(metastore::TopicRowPtr row,
   }
 }
 
-Task<void> LocalBroker::consume_by_rank(metastore::TopicRowPtr row, std::uint32_t max,
+Task<void> LocalBroker::consume_by_rank(metastore::TopicRowPtr row,
+                                        std::optional<PartitionId> pinned, std::uint32_t max,
                                         const LeaseTerms& terms, Offers offers,
                                         std::vector<LeasedMessage>& messages) {
   if (!offers.unprepared.empty()) {
     co_await prepare_offers(row, std::move(offers.unprepared));
-    offers = offers_of(*row);
+    offers = offers_of(*row, pinned);
   }
   if (!offers.best.has_tenants && terms.fair == FairTerms()) co_return;
   const auto turns = [&]() -> FairTurns& {
-    return rotations_.of(*metastore_.view(), row->topic.incarnation).fair;
+    return rotations_.of(*metastore_.view(), row->topic.incarnation).fair[pinned];
   };
   Nanos first_lease{0};
   for (std::uint64_t bytes = 0, bytes_max = answer_bytes_max(terms.bytes_max);
@@ -77,15 +80,17 @@ Task<void> LocalBroker::consume_by_rank(metastore::TopicRowPtr row, std::uint32_
     auto part = co_await consume_from(id, row, std::move(options));
     const auto leased = static_cast<std::uint32_t>(part ? part.value().size() : 0);
     turns().on_leased(*turn, leased);
-    const bool may_have_more =
-        leased > 0 ? leased < room : turn->counts && turn->terms.oldest_first;
-    const auto open = may_have_more ? partitions_.find_open(id) : nullptr;
-    std::ranges::find(offers.sources, turn->id, &FairTurns::Source::id)->offer =
-        open ? open->delivery->fair_offer(caps_of(row->topic)) : FairOffer();
-    if (leased == 0) continue;
-    if (messages.empty()) first_lease = env_.clock.mono();
-    for (const LeasedMessage& message : part.value()) bytes += message.record.bytes();
-    std::ranges::move(part.value(), std::back_inserter(messages));
+    if (leased > 0) {
+      if (messages.empty()) first_lease = env_.clock.mono();
+      for (const LeasedMessage& message : part.value()) bytes += message.record.bytes();
+      std::ranges::move(part.value(), std::back_inserter(messages));
+    }
+    // The caller gives the rest of its spare turns to the leader.
+    if (leased == room || terms.fair.is_spare()) break;
+    const auto open = partitions_.find_open(id);
+    FairOffer& offer = std::ranges::find(offers.sources, turn->id, &FairTurns::Source::id)->offer;
+    offer = turn->offer_after(
+        offer, open ? open->delivery->fair_offer(caps_of(row->topic)) : FairOffer(), leased);
   }
 }
 

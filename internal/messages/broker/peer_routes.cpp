@@ -50,6 +50,7 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   }
   wire::OwnerState state{local->is_attended(c.incarnation)};
   if (c.id != 0 && !c.partition) state.offer = local->fair_offer(c.topic, c.incarnation);
+  state.has_all_lines = state.offer && local->feature_level() >= kSpareTurnsFeatureLevel;
   co_return answer(wire::encode(records, limits, state));
 }
 

@@ -4,6 +4,7 @@
 
 #include "internal/core/model/messages/attributes.h"
 #include "internal/core/model/names.h"
+#include "internal/core/model/queues/key_scan.h"
 #include "internal/security/rights.h"
 #include "pkg/base/text.h"
 
@@ -83,8 +84,12 @@ Result<Message> redriven_message(const metastore::State& state, const Topic& fro
                                      "messages that came from it"));
   }
   PartitionId home(static_cast<std::uint32_t>(record.offset.value() % to->partitions));
-  // A restored dead letter may come from a topic with other partitions.
-  const bool follows_key = to->ordering.ordered && !record.key.empty();
+  // A key's order and limits hold within one partition, and the topic may have had other
+  // partitions.
+  const bool follows_key =
+      to->ordering.ordered
+          ? !record.key.empty()
+          : to->fair && tenant_of(record.key, record.attributes).key != Tenant::kNoKey;
   if (attributes.returned && !follows_key && origin->partition.value() < to->partitions) {
     home = origin->partition;
   } else if (!record.key.empty()) {

@@ -13,9 +13,7 @@ Result<bool> unless_moved(MoveState move) {
       return Error(Errc::unavailable,
                    "the partition is frozen for the last step of its move; try again");
     case MoveState::unconfirmed:
-      return Error(Errc::unavailable,
-                   "this node has not yet confirmed with the leader, since it started, that it "
-                   "still owns the partition");
+      return not_confirmed();
     case MoveState::gone:
       break;
   }
@@ -23,6 +21,12 @@ Result<bool> unless_moved(MoveState move) {
 }
 
 }  // namespace
+
+Error not_confirmed() {
+  return Error(Errc::unavailable,
+               "this node has not yet confirmed with the leader, since it started, that it still "
+               "owns the partition");
+}
 
 Error new_owner() {
   return Error(Errc::not_owner, "the partition has a new owner; send the request to that node");

@@ -63,6 +63,8 @@ inline constexpr std::string_view kRebuildingText =
 Result<bool> may_serve(Purpose purpose, const Standing& standing);
 // Whether the request first waits for ReplicaRole::await_serving().
 bool awaits_consumers(Purpose purpose, const Standing& standing);
+// The error of a node that has started, and has yet to hear from a leader.
+Error not_confirmed();
 // The errors for a partition that has another owner, and for one that may have another soon.
 Error new_owner();
 Error changing_owner();

@@ -11,9 +11,10 @@ using namespace std::chrono_literals;
 class FairTopic : public QueueTest {
  protected:
   using Patch = metastore::TopicPatch;
-  void begin_fair(std::uint32_t partitions) {
+  void begin_fair(std::uint32_t partitions, std::uint64_t level = kSupportedFeatureLevel) {
+    options.release.feature_level = level;
     begin(3, partitions);
-    wait_until([&] { return c.broker(1).view()->feature_level >= kFairTopicsFeatureLevel; });
+    wait_until([&] { return c.broker(1).view()->feature_level >= level; });
     set(parent, &Patch::visibility_timeout_ms, 600'000);
     set(parent, &Patch::fair, true);
   }
@@ -73,6 +74,100 @@ class FairTopic : public QueueTest {
  private:
   MessageIdSource job_ids_{3, 4};
 };
+
+// The parameter is the feature level.
+class FairRule : public FairTopic, public ::testing::WithParamInterface<std::uint64_t> {};
+INSTANTIATE_TEST_SUITE_P(Levels, FairRule,
+                         ::testing::Values(kFairTopicsFeatureLevel, kSpareTurnsFeatureLevel));
+
+TEST_P(FairRule, FailedJob_DoesNotStopItsKeyOnAnyOwner) {
+  begin_fair(3, GetParam());
+  for (std::uint32_t p = 0; p < 3; ++p) {
+    const std::string key(1, static_cast<char>('a' + p));
+    publish(1, key, p);
+    ASSERT_EQ(keys_of(take(parent, 1)), key);
+    publish(3, key, p);
+    for (std::uint32_t other = 0; other < 3; ++other) publish(70, "f", other);
+    EXPECT_EQ(std::ranges::count(work(parent, 190), key[0]), 3) << key;
+    ack(take(parent, 100));
+  }
+}
+
+TEST_P(FairRule, EachOfThreePriorities_IsServedAlsoFromANamedPartition) {
+  begin_fair(1, GetParam());
+  for (const int number : {5, 3, 1}) publish(400, cat(number), 0, priority(number));
+  std::string named;
+  for (int n = 0; n < 15; ++n) {
+    const auto got =
+        c.on(1, c.broker(1).consume({"orders", parent.incarnation, PartitionId(0), 10}));
+    named += keys_of(got.value());
+    ack(got.value());
+  }
+  for (const std::string& served : {named, work(parent, 150)}) {
+    EXPECT_NEAR(static_cast<double>(std::ranges::count(served, '3')), 10, 1) << served;
+    EXPECT_NEAR(static_cast<double>(std::ranges::count(served, '5')), 5, 1) << served;
+  }
+}
+
+TEST_P(FairRule, EndlessJobsWithoutKeys_TakeFewWorkersFromUrgentOnesOnAnotherOwner) {
+  begin_fair(3, GetParam());
+  publish(100, "", 0);
+  publish(400, "u", 1, priority(1));
+  int endless = 0;
+  for (int n = 0; n < 400; ++n) {
+    const api::LeasedMessage job = take(parent, 1).at(0);
+    endless += job.record.key.empty() ? 1 : 0;
+    if (!job.record.key.empty()) ack({job});
+  }
+  EXPECT_EQ(endless, 3);
+}
+
+TEST_P(FairRule, WokenPolls_ChooseTheBestPriorityOfAllOwners) {
+  begin_fair(3, GetParam());
+  std::vector<MessagePtr> all;
+  for (std::uint32_t p = 0; p < 3; ++p) {
+    MessageAttributes attributes = priority(is_here(p) ? 5 : 1);
+    attributes.delay = delayed_by(5s).delay;
+    std::ranges::copy(jobs(parent, 20, is_here(p) ? "5" : "1", p, attributes),
+                      std::back_inserter(all));
+  }
+  ASSERT_TRUE(c.on(1, c.broker(1).produce_batch(std::move(all))));
+  c.sim.run_for(1s);
+  using Got = std::optional<Result<std::vector<api::LeasedMessage>>>;
+  std::vector<std::shared_ptr<Got>> polls(12);
+  for (auto& got : polls) {
+    got = std::make_shared<Got>();
+    c.running(1).tasks.spawn(
+        "poll", keep(c.broker(1).consume({"orders", parent.incarnation, {}, 1, 20s}), got));
+  }
+  c.sim.run_for(5s);
+  std::string served;
+  for (const auto& got : polls) served += keys_of(got->value().value());
+  EXPECT_GE(std::ranges::count(served, '1'), 10) << served;
+}
+
+TEST_F(FairTopic, LowerRate_AppliesWithoutAConsume) {
+  begin_fair(1);
+  set(parent, &Patch::max_rate_per_key, kRateUnit / 10);
+  publish(2, "a");
+  ASSERT_EQ(work(parent, 2), "a");
+  set(parent, &Patch::max_rate_per_key, kRateUnit / 100);
+  c.sim.run_for(20s);
+  EXPECT_EQ(work(parent, 1), "");
+}
+
+TEST_F(FairTopic, RedrivenMessage_GoesToThePresentPartitionOfItsKey) {
+  begin_fair(3);
+  const Topic dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();
+  set(parent, &Patch::retries, metastore::RetryPatch{{}, 5, "dead"});
+  const PartitionId home = partition_of_key("a", 3);
+  publish(1, "a", (home.value() + 1) % 3);
+  ASSERT_TRUE(settle(parent, take(parent, 1).at(0), SettleMode::reject));
+  c.sim.run_for(2s);
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(dead), {})));
+  wait_until([&] { return !row_of(dead)->topic.redrives.back().running(); });
+  EXPECT_EQ(take(parent, 1).at(0).handle.partition, home);
+}
 
 TEST_F(FairTopic, QuietKey_IsAmongTheNextDeliveriesWhereverItIs) {
   begin_fair(6);
@@ -147,7 +242,7 @@ TEST_F(FairTopic, LargeMessageOnASlowLink_IsAwaitedAndNotRevoked) {
     c.sim.run_for(2s);
     c.net.link.bytes_per_second = 1'000'000;
     std::string keys = keys_of(take(parent, sizes.back()));
-    // The turn of the oldest message may come first.
+    // A spare turn may come first.
     if (keys == "f") keys = keys_of(take(parent, 1));
     EXPECT_THAT(keys, ::testing::HasSubstr("q")) << "in a batch of " << sizes.back();
     sizes.pop_back();
@@ -176,8 +271,8 @@ TEST_F(FairTopic, OwnerThatMissesItsTurn_EndsTheBatchInsteadOfAWorsePriority) {
   }
   publish(100, "1", 0, priority(1));
   ack(take(parent, 20));
-  ack(take(parent, 18));
-  // The offers are still fresh, and the turn of the oldest is due here.
+  ack(take(parent, 19));
+  // The offers are still fresh, and a spare turn is due here.
   const int owner = owner_of(c, parent);
   c.machine(owner).pause();
   const auto got = c.on(1, c.broker(1).consume({"orders", parent.incarnation, {}, 20}));

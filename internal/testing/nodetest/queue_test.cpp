@@ -158,6 +158,15 @@ TEST_F(WorkQueue, PeekAfterACrashOfAllNodes_IsCompleteOrNamesThePartition) {
   EXPECT_EQ(page.messages.size(), 5u);
 }
 
+TEST_F(WorkQueue, OwnerHasNoLeaderSinceItsStart_DoesNotCallItsPartitionUnused) {
+  begin(3);
+  for (int node = 1; node <= 3; ++node) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  c.machine(2).boot();
+  c.sim.run_for(2s);
+  ASSERT_FALSE(row_of(parent, 2)->assignments.at(0).used);
+  EXPECT_EQ(c.on(2, queues(2).peek(row_of(parent, 2), {})).value().unavailable.size(), 1U);
+}
+
 TEST_F(WorkQueue, PeekWhileARestartedOwnerCannotCommit_NamesThePartitionOnlyAtFirst) {
   begin(3);
   replicate();

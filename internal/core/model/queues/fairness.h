@@ -1,6 +1,8 @@
 #pragma once
 // The values with which a fair topic chooses its next message, within a partition and between
 // partitions. They need feature level 13. Pure. See docs/internals/fair.md.
+#include <algorithm>
+#include <array>
 #include <chrono>
 #include <compare>
 #include <cstdint>
@@ -14,8 +16,8 @@ namespace narad {
 
 inline constexpr std::string_view kPriorityHeader = "Narad.Priority";  // in any letter case
 inline constexpr std::uint8_t kFirstPriority = 1, kDefaultPriority = 3, kLastPriority = 5;
-// One lease in this many goes to the oldest message, whatever its priority.
-inline constexpr std::uint32_t kOldestEvery = 10;
+// One lease in this many is a spare turn, in which a priority or a key can overtake the leader.
+inline constexpr std::uint32_t kSpareEvery = 10;
 // A rate is kept in millionths of a lease per second.
 inline constexpr std::int64_t kRateUnit = 1'000'000;
 inline constexpr std::int64_t kRatePerKeyMax = 1'000'000 * kRateUnit;
@@ -58,24 +60,68 @@ struct FairRank {
   friend auto operator<=>(const FairRank&, const FairRank&) = default;
 };
 
+// Returns the spare turn from which a priority or a key may overtake the leader. `last` is the one
+// in which it was last served, and `debt` counts its running leases that have overtaken a leader.
+constexpr std::uint64_t due_turn(std::uint64_t last, std::uint64_t debt, std::uint64_t place = 1) {
+  const std::uint64_t root = 1 + std::min<std::uint64_t>(debt, 1U << 16U);
+  return last + place * root * root * root;
+}
+
+// Returns the part of a partition's leases that goes only to keys with fewer leases than are left.
+constexpr std::uint64_t kept_leases(std::uint64_t limit) { return limit / 10; }
+
+template <class T>
+struct ByPriority {
+  T& operator[](unsigned priority) { return each[priority - kFirstPriority]; }
+  const T& operator[](unsigned priority) const { return each[priority - kFirstPriority]; }
+  friend bool operator==(const ByPriority&, const ByPriority&) = default;
+  std::array<T, kLastPriority> each = {};
+};
+
 // What a partition, or all partitions of an owner, would lease next.
 struct FairOffer {
-  std::optional<FairRank> next = {};  // nullopt: nothing
-  // Since that key was last served; the maximum if it never was.
-  std::chrono::microseconds idle{0};
+  // The messages of one priority.
+  struct Line {
+    std::uint32_t partitions = 0, keys = 0;  // that may be served; if 0, there is no leader
+    std::uint32_t leases = 0;                // of the leading key, in all priorities
+    // Since that key was last served; the maximum if it never was.
+    std::chrono::microseconds idle{0};
+    std::uint32_t held = 0;  // the running leases of this priority
+    std::uint32_t debt = 0;  // those of them that have overtaken a better one
+
+    bool waits() const { return partitions > 0; }
+    friend bool operator==(const Line&, const Line&) = default;
+  };
+  ByPriority<Line> lines = {};
   bool has_tenants = false;  // false: no unsettled message has a key or a priority
+
+  // Returns the rank of the leader of the best priority that waits.
+  std::optional<FairRank> next() const {
+    for (std::uint8_t priority = kFirstPriority; priority <= kLastPriority; ++priority) {
+      if (lines[priority].waits()) return FairRank{priority, lines[priority].leases};
+    }
+    return std::nullopt;
+  }
   friend bool operator==(const FairOffer&, const FairOffer&) = default;
 };
 
-// Limits a consume to the messages that no other partition has a better claim than.
+// Limits a consume to the messages whose turn it is.
 struct FairTerms {
+  enum class Turn : std::uint8_t {
+    // The owner applies the rule to its own partitions. No leader may rank behind `worst`.
+    own,
+    own_spare,  // the same, and each lease is a spare turn among its keys
+    // The caller applies the rule. These two need feature level 14.
+    leader,  // for the leaders, until they rank behind `worst`
+    spare,   // for the keys that are due in the priority of `worst`, which is the leader's rank
+  };
   FairRank worst{kLastPriority, UINT32_MAX};
-  // This is the turn of the oldest message, and `worst` is the rank of the key that it passes over.
-  // Under any but the default terms, the caller decides when that turn is due.
-  bool oldest_first = false;
+  Turn turn = Turn::own;
+  bool overtakes = false;  // only the priority of `worst` is served, although a better one waits
 
   // Leases nothing, and only asks for the offer.
   static constexpr FairTerms probe() { return {{0, 0}}; }
+  bool is_spare() const { return turn == Turn::own_spare || turn == Turn::spare; }
   friend bool operator==(const FairTerms&, const FairTerms&) = default;
 };
 

@@ -172,7 +172,11 @@ class PurgeMark {
 
 Task<Reply> create_queue(Call& call) {
   broker::Interface& broker = call.context.broker;
-  NARAD_CO_TRY(const std::string_view name, call.parameters.required_text("QueueName"));
+  NARAD_CO_TRY(const auto given, call.parameters.find("QueueName", json::Kind::string));
+  if (!given) co_return missing_parameter("QueueName");
+  const std::string_view name = given->as_string();
+  if (name.empty())
+    co_return invalid_parameter("QueueName", name, "It must have 1 to 80 characters");
   call.audit_as(std::string(name));
   NARAD_CO_TRY(require_grant(call, GrantAction::create, name));
   NARAD_CO_TRY(const TextMap attributes, call.parameters.text_map("Attributes"));

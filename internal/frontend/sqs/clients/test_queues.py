@@ -167,6 +167,11 @@ def test_invalid_tag_is_refused(queue, tags):
         queue.tag_queue(Tags=tags)
 
 
+def test_empty_name_is_an_invalid_value(sqs):
+    with refused("InvalidParameterValue", "QueueName"):
+        sqs.create_queue(QueueName="")
+
+
 def test_granting_access_is_refused_by_name(queue):
     with refused(UNSUPPORTED, "AddPermission"):
         queue.add_permission(Label="partner", AWSAccountIds=["123456789012"], Actions=["SendMessage"])

@@ -94,7 +94,8 @@ void FairSelector::catch_up() {
     if (keys_->has_tenants()) {
       plain_leases_ = 0;
     } else if (state_.table.frontier() >= scanned_ ||
-               plain_leases_ >= std::max(kPlainLeasesMin, keys_->tracked())) {
+               (plain_leases_ >= std::max(kPlainLeasesMin, keys_->tracked()) &&
+                !keys_->has_debt())) {
       drop_table();
     }
   }
@@ -104,6 +105,16 @@ void FairSelector::catch_up() {
 std::uint64_t FairSelector::room() const {
   const std::uint64_t most = state_.caps.in_flight_max;
   return most - std::min(most, state_.table.in_flight());
+}
+
+LeaseCaps FairSelector::plain_caps() const {
+  LeaseCaps caps = state_.caps;
+  caps.in_flight_max -= kept_leases(caps.in_flight_max);
+  return caps;
+}
+
+bool FairSelector::has_room_for(const FairTable::Choice& choice) const {
+  return room() > kept_leases(state_.caps.in_flight_max) || choice.rank.leases < room();
 }
 
 LogBounds FairSelector::scanned_bounds() const {
@@ -123,20 +134,21 @@ std::optional<ReserveOutcome> FairSelector::blockage() const {
 std::uint64_t FairSelector::ready() {
   if (!rules_.fair) return by_offset_.ready();
   want_keys();
-  if (!keys_) return state_.table.ready(state_.now(), scanned_bounds(), state_.caps);
-  if (blockage()) return best_choice() ? std::min<std::uint64_t>(room(), 1) : 0;
-  return std::min(room(), keys_->ready() + (next_to_identify() ? 1 : 0));
+  if (!keys_) return state_.table.ready(state_.now(), scanned_bounds(), plain_caps());
+  if (blockage()) return best_choice() ? 1 : 0;
+  const bool fits = room() > kept_leases(state_.caps.in_flight_max) || best_choice();
+  return std::min(room(), (fits ? keys_->ready() : 0) + (next_to_identify() ? 1 : 0));
 }
 
 bool FairSelector::goes_by_offset() const {
   return blockage() || state_.table.ack_gaps() >= kGapsOldestFirst;
 }
 
-std::optional<FairTable::Choice> FairSelector::best_choice() {
-  if (!goes_by_offset()) return keys_->best();
+std::optional<FairTable::Choice> FairSelector::lowest_choice() {
   const auto lowest = keys_->lowest();
+  if (!lowest || !has_room_for(*lowest)) return std::nullopt;
   const auto blocked = blockage();
-  if (!lowest || !blocked) return lowest;
+  if (!blocked) return lowest;
   LeaseTable& table = state_.table;
   const bool passes =
       lowest->offset == table.frontier() || table.came_back(lowest->offset) ||
@@ -144,16 +156,31 @@ std::optional<FairTable::Choice> FairSelector::best_choice() {
   return passes ? lowest : std::nullopt;
 }
 
-std::optional<FairTable::Choice> FairSelector::next_choice(const FairTerms& terms, bool by_age) {
-  const auto best = best_choice();
-  if (!best) return std::nullopt;
-  const auto allowed = best->rank <= terms.worst ? best : std::nullopt;
-  if (!by_age) return allowed;
-  if (goes_by_offset()) return best;
-  const auto oldest = allowed ? keys_->oldest(best->rank.leases, best->tenant.key)
-                              : keys_->oldest(terms.worst.leases, std::nullopt);
-  // The search may have changed the best choice.
-  return oldest ? oldest : next_choice(terms, false);
+// No key has fewer leases than the leader, so the cap has room for none if it has none for that.
+std::optional<FairTable::Choice> FairSelector::leader_of(std::uint8_t priority) {
+  const auto leader = keys_->leader(priority);
+  return leader && has_room_for(*leader) ? leader : std::nullopt;
+}
+
+std::optional<FairTable::Choice> FairSelector::best_choice() {
+  if (goes_by_offset()) return lowest_choice();
+  std::optional<FairTable::Choice> best;
+  for (std::uint8_t priority = kFirstPriority; !best && priority <= kLastPriority; ++priority)
+    best = leader_of(priority);
+  return best;
+}
+
+std::optional<FairTable::Choice> FairSelector::next_choice(const FairTerms& terms) {
+  const std::uint8_t priority = terms.worst.priority;
+  if (terms.turn != FairTerms::Turn::spare || goes_by_offset()) {
+    const auto leader = terms.overtakes && !goes_by_offset() ? leader_of(priority) : best_choice();
+    return leader && leader->rank <= terms.worst ? leader : std::nullopt;
+  }
+  for (;;) {
+    const auto due = keys_->due(priority);
+    if (!due || has_room_for(*due)) return due;
+    keys_->pass_over(*due);
+  }
 }
 
 Result<void> FairSelector::check_fetched() {
@@ -173,28 +200,43 @@ Result<void> FairSelector::check_fetched() {
 }
 
 FairOffer FairSelector::offer() {
+  using std::chrono::microseconds;
   catch_up();
-  FairOffer offer{.has_tenants = keys_ != nullptr};
-  std::optional<Nanos> served_at = plain_served_at_;
+  FairOffer offer{.has_tenants = keys_ && keys_->has_tenants()};
+  const auto set_leader = [&](FairRank rank, std::optional<Nanos> served_at) {
+    FairOffer::Line& line = offer.lines[rank.priority];
+    line.partitions = 1;
+    line.leases = rank.leases;
+    line.idle = served_at
+                    ? duration_cast<microseconds>(std::max(state_.now() - *served_at, Nanos(0)))
+                    : microseconds::max();
+  };
   if (!keys_) {
-    if (state_.table.ready(state_.now(), scanned_bounds(), state_.caps) == 0) return offer;
-    offer.next = {kDefaultPriority, static_cast<std::uint32_t>(state_.table.in_flight())};
-  } else if (const auto choice = room() > 0 ? best_choice() : std::nullopt) {
-    offer.next = choice->rank;
-    served_at = choice->served_at;
-  } else {
+    const auto held = static_cast<std::uint32_t>(state_.table.in_flight());
+    const bool waits = state_.table.ready(state_.now(), scanned_bounds(), plain_caps()) > 0;
+    offer.lines[kDefaultPriority] = {.keys = waits ? 1U : 0U, .held = held};
+    if (waits) set_leader({kDefaultPriority, held}, plain_served_at_);
     return offer;
   }
-  using std::chrono::microseconds;
-  offer.idle = served_at
-                   ? duration_cast<microseconds>(std::max(state_.now() - *served_at, Nanos(0)))
-                   : microseconds::max();
+  const bool by_offset = goes_by_offset();
+  const auto lowest = by_offset ? lowest_choice() : std::nullopt;
+  for (std::uint8_t priority = kFirstPriority; priority <= kLastPriority; ++priority) {
+    const auto leader = by_offset ? lowest : leader_of(priority);
+    offer.lines[priority] = keys_->line(priority);
+    if (leader && leader->rank.priority == priority) {
+      set_leader(leader->rank, leader->served_at);
+    } else {
+      offer.lines[priority].keys = 0;
+    }
+  }
   return offer;
 }
 
 ReserveOutcome FairSelector::select(const ConsumeOptions& options, Selection& out) {
   if (!rules_.fair) return by_offset_.select(options, out);
   catch_up();
+  // Only the table knows debts.
+  if (!keys_ && (options.fair.overtakes || options.fair.is_spare())) start_table();
   const ReserveOutcome outcome = keys_ ? select_by_key(options, out) : select_plain(options, out);
   if (out.leases.empty() && outcome == ReserveOutcome::all_reserved && !has_memory() &&
       unscanned() > 0)
@@ -206,14 +248,10 @@ ReserveOutcome FairSelector::select_plain(const ConsumeOptions& options, Selecti
   const FairRank worst = options.fair.worst;
   const std::uint64_t held = state_.table.in_flight();
   std::uint64_t count = options.records_max;
-  if (worst.priority <= kDefaultPriority) {
-    const bool has_turn = worst.priority == kDefaultPriority;
-    const std::uint64_t most = has_turn ? worst.leases : worst.leases / 2;
-    if ((!has_turn && !options.fair.oldest_first) || held > most)
-      return ReserveOutcome::all_reserved;
-    count = std::min(count, most - held + 1);
-  }
-  const ReserveOutcome outcome = state_.table.reserve(state_.now(), scanned_bounds(), state_.caps,
+  if (FairRank{kDefaultPriority, static_cast<std::uint32_t>(held)} > worst)
+    return ReserveOutcome::all_reserved;
+  if (worst.priority == kDefaultPriority) count = std::min(count, worst.leases - held + 1);
+  const ReserveOutcome outcome = state_.table.reserve(state_.now(), scanned_bounds(), plain_caps(),
                                                       options.visibility, count, out.leases);
   if (!out.leases.empty()) plain_served_at_ = state_.now();
   return outcome;
@@ -225,23 +263,28 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
   const Nanos expiry = state_.now() + options.visibility;
   const Offset local = state_.source->bounds().local;
   std::vector<std::uint64_t> parked;
-  const bool counts_turns = options.fair == FairTerms();
-  out.keeps_order = true;
-  while (out.leases.size() < count && parked.size() <= kParkedKeysMax) {
-    const bool by_age =
-        counts_turns ? !out.obstacle && keys_->is_turn_of_oldest() : options.fair.oldest_first;
-    const std::optional<FairTable::Choice> choice = next_choice(options.fair, by_age);
-    if (!choice) break;
-    // A key that waits for the object store holds up no other.
-    if (const auto fetched = choice->offset < local ? state_.try_prefetch(choice->offset) : ok();
-        !fetched) {
+  const FairTerms& terms = options.fair;
+  const bool is_spare = terms.turn == FairTerms::Turn::spare;
+  // A key that waits for the object store holds up no other.
+  const auto next_fetched = [&]() -> std::optional<FairTable::Choice> {
+    while (parked.size() <= kParkedKeysMax) {
+      const std::optional<FairTable::Choice> choice = next_choice(terms);
+      const auto fetched =
+          choice && choice->offset < local ? state_.try_prefetch(choice->offset) : ok();
+      if (fetched) return choice;
       out.obstacle = state_.read_error(fetched.error());
-      // The key may still have a better priority on the disk, for which waiters have been woken.
-      if (!counts_turns || !by_age) keys_->park(parked.emplace_back(choice->tenant.key), true);
-      continue;
+      keys_->park(parked.emplace_back(choice->tenant.key), true);
     }
-    keys_->lease(*choice, expiry, out.leases);
-    if (counts_turns) keys_->count_turn(choice->offset, by_age);
+    return std::nullopt;
+  };
+  out.keeps_order = true;
+  for (std::uint64_t turn = 0; turn < count; ++turn) {
+    if (is_spare) keys_->count_spare_turn(terms.worst.priority);
+    if (const std::optional<FairTable::Choice> choice = next_fetched()) {
+      keys_->lease(*choice, {choice->rank > terms.worst, terms.overtakes}, expiry, out.leases);
+    } else if (!is_spare) {
+      break;
+    }
   }
   for (const std::uint64_t key : parked) keys_->park(key, false);
   plain_leases_ += out.leases.size();
@@ -250,6 +293,8 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
   state_.offered -= std::min<std::uint64_t>(state_.offered, out.leases.size());
   if (!out.leases.empty()) return ReserveOutcome::leased;
   out.limits = keys_->limits();
+  if (keys_->ready() > 0 && room() <= kept_leases(state_.caps.in_flight_max) && !best_choice())
+    return ReserveOutcome::cap;
   return blockage().value_or(ReserveOutcome::all_reserved);
 }
 

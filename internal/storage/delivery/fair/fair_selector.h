@@ -44,8 +44,15 @@ class FairSelector final : public Selector {
   // Whether the partition is at a limit that only its first free record may pass.
   std::optional<ReserveOutcome> blockage() const;
   bool goes_by_offset() const;
+  // Returns the caps for the records of one key.
+  LeaseCaps plain_caps() const;
+  // Whether the partition's cap leaves a lease for that key.
+  bool has_room_for(const FairTable::Choice& choice) const;
+  // Returns the next record by offset, if goes_by_offset().
+  std::optional<FairTable::Choice> lowest_choice();
+  std::optional<FairTable::Choice> leader_of(std::uint8_t priority);
   std::optional<FairTable::Choice> best_choice();
-  std::optional<FairTable::Choice> next_choice(const FairTerms& terms, bool by_age);
+  std::optional<FairTable::Choice> next_choice(const FairTerms& terms);
   ReserveOutcome select_plain(const ConsumeOptions& options, Selection& out);
   ReserveOutcome select_by_key(const ConsumeOptions& options, Selection& out);
   void start_table();

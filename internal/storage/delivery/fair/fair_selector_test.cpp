@@ -79,38 +79,76 @@ TEST_F(FairDelivery, TurnedOnWithABacklog_ServesTheQuietKeyAtOnceAndOffAgainGoes
   EXPECT_EQ(offsets(2), (Offsets{2, 3}));
 }
 
-TEST_F(FairDelivery, Batch_HasPrioritiesInOrderAndEveryTenthIsTheOldest) {
+TEST_F(FairDelivery, Batch_HasPrioritiesInOrder) {
   begin();
   commit(2, "", with_priority("5"));
   commit(1, "", with_priority("urgent"));
-  commit(10, "", with_priority("1"));
-  EXPECT_EQ(offsets(13), (Offsets{3, 4, 5, 6, 7, 8, 9, 10, 11, 0, 12, 2, 1}));
+  commit(3, "", with_priority("1"));
+  EXPECT_EQ(offsets(6), (Offsets{3, 4, 5, 2, 0, 1}));
 }
 
-TEST_F(FairDelivery, BatchesCutByBytes_EveryTenthDeliveryIsTheOldest) {
+TEST_F(FairDelivery, LeaseThatOvertakesAPriority_IsOfferedAsItsDebtWhileItRuns) {
   begin();
-  commit(2, "low", with_priority("5"));
-  commit(40, "high", with_priority("1"));
-  options.bytes_max = 1;
-  Offsets served;
-  for (int i = 0; i < 20; ++i) {
-    const Lease lease = take(10).at(0);
-    served.push_back(lease.offset.value());
-    ack(lease);
+  commit(5, "");
+  (void)one();
+  options.fair = {{kDefaultPriority, UINT32_MAX}, FairTerms::Turn::leader, true};
+  const Lease overtaking = one();
+  FairOffer offer = delivery->fair_offer({});
+  EXPECT_FALSE(offer.has_tenants);
+  EXPECT_EQ(std::pair(offer.lines[3].held, offer.lines[3].debt), std::pair(2U, 1U));
+  commit(1, "", with_priority("1"));
+  ack(overtaking);
+  offer = delivery->fair_offer({});
+  EXPECT_EQ(std::pair(offer.lines[3].held, offer.lines[3].debt), std::pair(1U, 0U));
+  EXPECT_EQ(offsets(1), Offsets{2}) << "the terms name the priority";
+}
+
+TEST_F(FairDelivery, OneKey_LeavesATenthOfTheLeasesToLaterOnes) {
+  options.caps.in_flight_max = 100;
+  for (const char* key : {"", "flood"}) {
+    begin();
+    commit(200, key);
+    EXPECT_EQ(take(200).size(), 90U);
+    EXPECT_EQ(limits(), static_cast<DeliveryLimits>(DeliveryLimit::in_flight));
+    EXPECT_FALSE(delivery->fair_offer(options.caps).next());
+    Poll poll;
+    start(poll);
+    commit(20, "second");
+    EXPECT_TRUE(poll.found);
+    EXPECT_EQ(take(200).size(), 4U) << "half of what was left";
+    for (int n = 0; n < 6; ++n) commit(2, cat(n));
+    EXPECT_EQ(take(200).size(), 5U);
+    ASSERT_TRUE(delivery->purge(data.bounds.hwm));
+    ASSERT_TRUE(close());
   }
-  EXPECT_EQ(served,
-            (Offsets{2, 3, 4, 5, 6, 7, 8, 9, 10, 0, 11, 12, 13, 14, 15, 16, 17, 18, 19, 1}));
+}
+
+TEST_F(FairDelivery, LimitBelowTen_KeepsNoLeaseBack) {
+  options.caps.in_flight_max = 9;
+  begin();
+  commit(20, "flood");
+  EXPECT_EQ(take(20).size(), 9U);
+}
+
+TEST_F(FairDelivery, KeyWithoutRoomUnderTheLimit_BlocksNoSpareTurn) {
+  options.caps.in_flight_max = 100;
+  begin();
+  commit(200, "flood");
+  ASSERT_EQ(take(200).size(), 90U);
+  commit(1, "later");
+  options.fair = {{kDefaultPriority, 0}, FairTerms::Turn::spare};
+  EXPECT_EQ(offsets(1), Offsets{200});
 }
 
 TEST_F(FairDelivery, BatchesCutByBytes_RetriesAndNewRecordsTakeTurns) {
-  for (const bool oldest_first : {false, true}) {
+  for (const auto turn : {FairTerms::Turn::leader, FairTerms::Turn::spare}) {
     const std::uint64_t at = data.payloads.size();
     begin();
     commit(20, "a");
     options.fair = {};
     options.bytes_max = 1U << 20U;
     for (const Lease& lease : take(3)) delivery->nack(lease);
-    options.fair = {{kDefaultPriority, 100}, oldest_first};
+    options.fair = {{kDefaultPriority, 100}, turn};
     options.bytes_max = 1;
     Offsets served;
     for (int i = 0; i < 8; ++i) {
@@ -118,22 +156,10 @@ TEST_F(FairDelivery, BatchesCutByBytes_RetriesAndNewRecordsTakeTurns) {
       served.push_back(lease.offset.value() - at);
       (void)(served.back() < 3 ? delivery->nack(lease) : ack(lease));
     }
-    EXPECT_EQ(served, (Offsets{0, 3, 1, 4, 2, 5, 0, 6})) << oldest_first;
+    EXPECT_EQ(served, (Offsets{0, 3, 1, 4, 2, 5, 0, 6})) << static_cast<int>(turn);
     ASSERT_TRUE(delivery->purge(data.bounds.hwm));
     ASSERT_TRUE(close());
   }
-}
-
-TEST_F(FairDelivery, BatchesCutByBytes_TurnsOfTheOldestAlternateWithRetries) {
-  begin();
-  commit(5, "new", with_priority("5"));
-  commit(5, "failing");
-  for (const Lease& lease : take(5)) delivery->nack(lease);
-  options.fair = {{kFirstPriority, 100}, true};
-  options.bytes_max = 1;
-  Offsets served;
-  for (int i = 0; i < 4; ++i) served.push_back(offsets(2).at(0));
-  EXPECT_EQ(served, (Offsets{5, 0, 6, 1}));
 }
 
 TEST_F(FairDelivery, PlainRecords_TakeNoMemoryAndAreOneKeyBesideALaterOne) {
@@ -338,14 +364,12 @@ TEST_F(FairDelivery, TieredFloodUnderALimit_TakesNoMemory) {
   EXPECT_LT(config.fair_memory->used, 4'096u);
 }
 
-TEST_F(FairDelivery, TurnOfTheOldest_GoesToAKeyWithoutLeasesOrToNone) {
+TEST_F(FairDelivery, SpareTurn_IsADebtOnlyIfTheLeaderHasFewerLeases) {
   begin();
-  commit(5, "busy");
-  (void)one();
-  options.fair = {{kFirstPriority, 0}, true};
-  EXPECT_EQ(offsets(1), Offsets());
-  commit(1, "idle", with_priority("5"));
-  EXPECT_EQ(offsets(1), Offsets{5});
+  commit(20, "");
+  options.fair = {{kDefaultPriority, 2}, FairTerms::Turn::spare};
+  EXPECT_EQ(offsets(11), (Offsets{0, 1, 2, 3}));
+  EXPECT_EQ(offsets(1), Offsets{4});
 }
 
 TEST_F(FairDelivery, TieredBacklog_KeepsTheOrderOfAKey) {
@@ -511,7 +535,7 @@ TEST_F(FairDelivery, Terms_LeaseOnlyWhileTheRankIsGoodEnough) {
   EXPECT_EQ(offsets(5), Offsets());
   options.fair = {{kDefaultPriority, 1}};
   EXPECT_EQ(offsets(5), (Offsets{0, 1}));
-  EXPECT_EQ(delivery->fair_offer({}).next, (FairRank{kDefaultPriority, 2}));
+  EXPECT_EQ(delivery->fair_offer({}).next(), (FairRank{kDefaultPriority, 2}));
 }
 
 class FairDeliveryWithoutMemory : public FairDelivery,

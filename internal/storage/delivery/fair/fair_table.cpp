@@ -1,15 +1,12 @@
 #include "internal/storage/delivery/fair/fair_table.h"
 
 #include <algorithm>
-#include <type_traits>
 
 #include "pkg/base/assert.h"
 
 namespace narad::delivery {
 namespace {
 
-// One call of oldest() looks at this many keys of an index.
-constexpr int kOldestKeysMax = 64;
 constexpr auto kLeaseLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_in_flight);
 constexpr auto kRateLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_rate);
 
@@ -53,13 +50,14 @@ void FairTable::forget_bucket() {
 FairTable::Lane& FairTable::lane_of(Key& key, std::uint8_t priority) {
   const auto at = std::ranges::lower_bound(key.lanes, priority, {}, &Lane::priority);
   if (at != key.lanes.end() && at->priority == priority) return *at;
-  return *key.lanes.insert(at, {.queue = {}, .priority = priority});
+  return *key.lanes.insert(
+      at, {.queue = {}, .last = lines_[priority].spare_turns, .priority = priority});
 }
 
 void FairTable::enqueue(Tenant tenant, OffsetRun run) {
   Key& key = key_of(tenant.key);
   Lane& lane = lane_of(key, tenant.priority);
-  const bool keeps_place = !lane.queue.empty() && key.place && !is_limited(key);
+  const bool keeps_place = !lane.queue.empty() && lane.by_rank && !is_limited(key);
   queue_bytes_ -= lane.queue.heap_bytes();
   lane.queue.push(run);
   queue_bytes_ += lane.queue.heap_bytes();
@@ -160,13 +158,24 @@ void FairTable::track(Key& key, std::uint8_t priority, Offset offset, std::uint6
   insert_track(offset, entry);
 }
 
+void FairTable::count_lease(const Track& entry, int change) {
+  const auto count = [change](auto& total, bool counts) {
+    if (counts) total = change > 0 ? total + 1 : total - 1;
+  };
+  count(entry.key->in_flight, true);
+  count(entry.key->debt, entry.is_debt_of_key);
+  count(lines_[entry.priority].held, true);
+  count(lines_[entry.priority].debt, entry.is_debt_of_priority);
+  count(debts_, entry.is_debt_of_key || entry.is_debt_of_priority);
+  count(identified_leases_, entry.key->hash != Tenant::kUnread);
+}
+
 void FairTable::insert_track(Offset offset, Track entry) {
   tracked_.emplace(offset, entry);
   if (entry.priority != kDefaultPriority) ++tracked_with_priority_;
   Key& key = *entry.key;
   if (entry.state == State::leased) {
-    ++key.in_flight;
-    if (key.hash != Tenant::kUnread) ++identified_leases_;
+    count_lease(entry, 1);
   } else if (entry.state == State::waiting) {
     ++key.delayed;
     key.retrying += entry.number;
@@ -183,9 +192,8 @@ void FairTable::untrack(Tracks::iterator it) {
   if (entry.priority != kDefaultPriority) --tracked_with_priority_;
   Key& key = *entry.key;
   if (entry.state == State::leased) {
-    --key.in_flight;
+    count_lease(entry, -1);
     taken_turns_.erase(offset);
-    if (key.hash != Tenant::kUnread) --identified_leases_;
   } else if (entry.state == State::waiting) {
     --key.delayed;
     key.retrying -= entry.number;
@@ -219,9 +227,9 @@ void FairTable::give_back(const TakenTurn& turn, Key& key, std::uint8_t priority
   // The earliest time wins, because a key's leases may be revoked in any order.
   key.served_at = std::min(key.served_at, turn.served_at);
   // The rest of a batch is released backwards, so the lane continues with the first of them.
-  lane_of(key, priority).retry_is_next = turn.retry_was_next;
-  if (turn.is_oldest) oldest_retry_is_next_ = !oldest_retry_is_next_;
-  ranked_leases_ -= turn.ranked_leases;
+  Lane& lane = lane_of(key, priority);
+  lane.retry_is_next = turn.retry_was_next;
+  lane.last = std::min(lane.last, turn.last);
 }
 
 std::uint64_t FairTable::receives_of(Offset offset) const {
@@ -297,8 +305,21 @@ std::uint64_t FairTable::room_of(const Key& key, DeliveryLimits& limits) const {
   return room;
 }
 
+void FairTable::place(Key& key, Lane& lane, bool may_be_served) {
+  std::optional<Place> by_rank, by_due;
+  if (may_be_served) {
+    const std::int64_t turn = key.served_at
+                                  ? key.served_at->count()
+                                  : static_cast<std::int64_t>(choose(key, lane).offset.value());
+    constexpr std::int64_t kNeverServed = std::int64_t{1} << 62;
+    by_rank = {key.in_flight, key.served_at ? turn : turn - kNeverServed};
+    by_due = {due_turn(lane.last, key.debt), key.served_at ? turn : turn + kNeverServed};
+  }
+  reindex(lines_[lane.priority].by_rank, lane.by_rank, by_rank, &key);
+  reindex(lines_[lane.priority].by_due, lane.by_due, by_due, &key);
+}
+
 void FairTable::refresh(Key& key) {
-  std::erase_if(key.lanes, [](const Lane& lane) { return lane.size() == 0; });
   DeliveryLimits limits = 0;
   const std::uint64_t room = room_of(key, limits);
   ready_ += room - std::exchange(key.ready, room);
@@ -307,23 +328,13 @@ void FairTable::refresh(Key& key) {
       std::uint64_t{(limits & kLeaseLimit) != 0} - ((before & kLeaseLimit) != 0);
   keys_at_rate_limit_ += std::uint64_t{(limits & kRateLimit) != 0} - ((before & kRateLimit) != 0);
 
-  std::optional<Place> place;
   std::optional<Offset> unseen;
-  std::optional<std::uint64_t> returned;
-  if (room > 0) {
-    for (const Lane& lane : key.lanes) {
-      lower_to(unseen, first_unseen(key, lane));
-      if (lane.returned > 0) lower_to(returned, std::optional(first_returned(key, lane).turn));
-    }
-    const Lane& first = key.lanes.front();
-    place = {{first.priority, key.in_flight},
-             key.served_at
-                 ? key.served_at->count()
-                 : INT64_MIN + static_cast<std::int64_t>(choose(key, first).offset.value())};
+  for (Lane& lane : key.lanes) {
+    place(key, lane, room > 0 && lane.size() > 0);
+    if (room > 0) lower_to(unseen, first_unseen(key, lane));
   }
-  reindex(ranked_, key.place, place, &key);
+  std::erase_if(key.lanes, [](const Lane& lane) { return lane.size() == 0; });
   reindex(by_age_, key.first_unseen, unseen, &key);
-  reindex(by_return_, key.first_return, returned, &key);
 
   std::optional<std::pair<Nanos, std::uint64_t>> timer;
   if ((limits & kRateLimit) != 0) timer = {key.bucket.next_token(rules_.interval), key.hash};
@@ -359,14 +370,14 @@ std::optional<Nanos> FairTable::next_timer() const {
 }
 
 void FairTable::set_rules(FairRules rules, KeyBucket bucket) {
-  while (rules.interval != rules_.interval && !spent_.empty()) forget_bucket();
-  rules_ = rules;
+  const Nanos before = std::exchange(rules_, rules).interval;
   first_bucket_ = bucket;
-  for (auto& [hash, key] : keys_) {
-    if (rules.interval > Nanos(0)) {
-      key.bucket.adapt(now_, rules.interval);
-    } else {
-      key.bucket = {};
+  if (rules.interval != before) {
+    for (auto& [hash, key] : keys_) key.bucket.adapt(now_, before, rules.interval);
+    spent_by_time_.clear();
+    for (auto& [hash, spent] : spent_) {
+      spent.adapt(now_, before, rules.interval);
+      spent_by_time_.emplace(spent.full_at, hash);
     }
   }
   refresh_all();
@@ -412,45 +423,34 @@ const FairTable::Lane& FairTable::lane_with_first_unseen(const Key& key) const {
       key.lanes, [&](const Lane& lane) { return first_unseen(key, lane) == key.first_unseen; });
 }
 
-const FairTable::Lane& FairTable::lane_with_first_return(const Key& key) const {
-  return *std::ranges::find_if(key.lanes, [&](const Lane& lane) {
-    return lane.returned > 0 && first_returned(key, lane).turn == key.first_return;
-  });
-}
-
-std::optional<FairTable::Choice> FairTable::best() {
-  while (!ranked_.empty()) {
-    Key& key = *ranked_.begin()->second;
-    if (!resolve_fronts(key)) return choose(key, key.lanes.front());
+std::optional<FairTable::Choice> FairTable::leader(std::uint8_t priority) {
+  for (const auto& index = lines_[priority].by_rank; !index.empty();) {
+    Key& key = *index.begin()->second;
+    if (!resolve_fronts(key)) return choose(key, lane_of(key, priority));
   }
   return std::nullopt;
 }
 
-std::optional<FairTable::Choice> FairTable::oldest(std::uint32_t leases,
-                                                   std::optional<std::uint64_t> exempt) {
-  const auto first_of = [&](const auto& index, auto& cursor) -> Key* {
-    auto it =
-        index.lower_bound(std::exchange(cursor, std::remove_reference_t<decltype(cursor)>(0)));
-    for (int n = 0; it != index.end() && n < kOldestKeysMax; ++it, ++n) {
-      if (it->second->hash == exempt || it->second->in_flight <= leases / 2) return it->second;
-    }
-    if (it != index.end()) cursor = it->first;
-    return nullptr;
-  };
-  // Retries get every second turn. They are the oldest records, and would otherwise get all.
-  oldest_retry_is_next_ = !oldest_retry_is_next_;
-  for (;;) {
-    Key* const unseen = first_of(by_age_, age_cursor_);
-    Key* const returned =
-        unseen == nullptr || oldest_retry_is_next_ ? first_of(by_return_, return_cursor_) : nullptr;
-    Key* const key = returned != nullptr ? returned : unseen;
-    if (key == nullptr) return std::nullopt;
-    if (resolve_fronts(*key)) continue;
-    Choice choice = choose(
-        *key, returned != nullptr ? lane_with_first_return(*key) : lane_with_first_unseen(*key));
-    choice.is_oldest = true;
-    return choice;
+std::optional<FairTable::Choice> FairTable::due(std::uint8_t priority) {
+  const Line& line = lines_[priority];
+  while (!line.by_due.empty() && line.by_due.begin()->first.claim <= line.spare_turns) {
+    Key& key = *line.by_due.begin()->second;
+    if (!resolve_fronts(key)) return choose(key, lane_of(key, priority));
   }
+  return std::nullopt;
+}
+
+void FairTable::pass_over(const Choice& choice) {
+  Key& key = keys_.at(choice.tenant.key);
+  lane_of(key, choice.tenant.priority).last = lines_[choice.tenant.priority].spare_turns;
+  refresh(key);
+}
+
+FairOffer::Line FairTable::line(std::uint8_t priority) const {
+  const Line& line = lines_[priority];
+  return {.keys = static_cast<std::uint32_t>(line.by_rank.size()),
+          .held = line.held,
+          .debt = line.debt};
 }
 
 std::optional<FairTable::Choice> FairTable::lowest() {
@@ -461,17 +461,24 @@ std::optional<FairTable::Choice> FairTable::lowest() {
   };
   const std::optional<Offset> first = table_.lowest_free(end_);
   if (const auto it = first ? tracked_.find(*first) : tracked_.end();
-      it != tracked_.end() && it->second.key->place)
+      it != tracked_.end() && it->second.key->ready > 0)
     return choice_of(*it->second.key, it->second.priority, it->first);
-  if (by_age_.empty()) return best();
-  const auto& [offset, key] = *by_age_.begin();
-  return choice_of(*key, lane_with_first_unseen(*key).priority, offset);
+  if (!by_age_.empty()) {
+    const auto& [offset, key] = *by_age_.begin();
+    return choice_of(*key, lane_with_first_unseen(*key).priority, offset);
+  }
+  std::optional<Choice> returned;
+  for (std::uint8_t priority = kFirstPriority; !returned && priority <= kLastPriority; ++priority)
+    returned = leader(priority);
+  return returned;
 }
 
-void FairTable::lease(const Choice& choice, Nanos expiry, std::vector<Lease>& out) {
+void FairTable::lease(const Choice& choice, Overtaken overtaken, Nanos expiry,
+                      std::vector<Lease>& out) {
   Key& key = keys_.at(choice.tenant.key);
   Lane& lane = lane_of(key, choice.tenant.priority);
-  TakenTurn turn{key.served_at, 0, lane.retry_is_next, choice.is_oldest, 0};
+  TakenTurn turn{key.served_at, lane.last, 0, lane.retry_is_next};
+  lane.last = lines_[lane.priority].spare_turns;
   lane.retry_is_next = true;
   const auto it = lane.unseen + lane.returned > 0 ? tracked_.find(choice.offset) : tracked_.end();
   if (it == tracked_.end()) {
@@ -484,7 +491,7 @@ void FairTable::lease(const Choice& choice, Nanos expiry, std::vector<Lease>& ou
     untrack(it);
   }
   table_.lease_chosen(choice.offset, expiry, out);
-  Track entry{&key, 0, State::leased, choice.tenant.priority};
+  Track entry{&key, 0, State::leased, choice.tenant.priority, overtaken.key, overtaken.priority};
   if (is_limited(key) && rules_.interval > Nanos(0)) {
     key.bucket.take(now_, rules_.interval);
     entry.number = 1;
@@ -493,14 +500,6 @@ void FairTable::lease(const Choice& choice, Nanos expiry, std::vector<Lease>& ou
   taken_turns_.emplace(choice.offset, turn);
   key.served_at = last_served_at_ = std::max(now_, last_served_at_ + Nanos(1));
   refresh(key);
-}
-
-void FairTable::count_turn(Offset offset, bool by_age) {
-  // A turn of the oldest that had to be put off is owed only once.
-  if (!by_age && is_turn_of_oldest()) return;
-  const int added = by_age ? -kRankedLeasesPerOldest : 1;
-  taken_turns_[offset].ranked_leases = added;
-  ranked_leases_ += added;
 }
 
 DeliveryLimits FairTable::limits() const {

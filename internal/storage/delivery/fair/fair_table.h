@@ -60,24 +60,28 @@ class FairTable {
     Tenant tenant;
     FairRank rank;
     std::optional<Nanos> served_at;  // of the key; nullopt: never
-    bool is_oldest = false;          // it is a result of oldest()
   };
-  // Returns the next record of the key that has the best priority, then the fewest leases, and then
-  // has waited longest for its turn.
-  std::optional<Choice> best();
-  // Returns the next record of the lane that has waited longest. It passes over the keys that hold
-  // more than half of `leases`, apart from `exempt`, so that old and slow jobs cannot take every
-  // worker. If many do, it returns nullopt, and the next call looks further.
-  std::optional<Choice> oldest(std::uint32_t leases, std::optional<std::uint64_t> exempt);
+  // Returns the next record of the key that has the fewest leases, and then has waited longest for
+  // its turn, among the keys with that priority.
+  std::optional<Choice> leader(std::uint8_t priority);
+  // Begins the next spare turn of the priority.
+  void count_spare_turn(std::uint8_t priority) { ++lines_[priority].spare_turns; }
+  // Returns the next record of the key that is due earliest in that priority, if it is due now.
+  std::optional<Choice> due(std::uint8_t priority);
+  // Makes the lane of a result of due() wait as if it had been served.
+  void pass_over(const Choice& choice);
   // Returns the record with the lowest offset among those that the limits allow.
   std::optional<Choice> lowest();
+  // Which leaders a lease overtakes. It is a debt of its key or its priority while it runs.
+  struct Overtaken {
+    bool key = false, priority = false;
+  };
   // If the lease ends before a consumer has seen it, as in a batch that is cut short, it gives back
-  // every turn that it has taken. REQUIRES: the choice is the latest result of those three.
-  void lease(const Choice& choice, Nanos expiry, std::vector<Lease>& out);
-  // Whether enough leases have been counted that the next one should go to oldest().
-  bool is_turn_of_oldest() const { return ranked_leases_ >= kRankedLeasesPerOldest; }
-  // Counts a lease as that turn, or towards it. REQUIRES: lease() has just leased the record.
-  void count_turn(Offset offset, bool by_age);
+  // the turn that it has taken. REQUIRES: the choice is the latest result of those three.
+  void lease(const Choice& choice, Overtaken overtaken, Nanos expiry, std::vector<Lease>& out);
+  // Returns the figures of that priority, apart from those of its leader.
+  FairOffer::Line line(std::uint8_t priority) const;
+  bool has_debt() const { return debts_ > 0; }
   // While a key is parked, none of its records is chosen.
   void park(std::uint64_t key, bool parked);
 
@@ -117,51 +121,58 @@ class FairTable {
 
  private:
   static constexpr std::uint64_t kSpentBytes = 48, kTrackBytes = 32, kFreeBytes = 48;
-  static constexpr int kRankedLeasesPerOldest = kOldestEvery - 1;
 
+  // A lane's position in an index.
+  struct Place {
+    std::uint64_t claim = 0;  // the leases of its key, or the spare turn in which it is due
+    std::int64_t turn = 0;    // when the key was last served, or else from its next offset
+    friend auto operator<=>(const Place&, const Place&) = default;
+  };
   struct Lane {
     OffsetQueue queue;
+    std::uint64_t last = 0;      // the spare turn in which it was last served, or began to wait
     std::uint32_t unseen = 0;    // tracked free records that no consumer has had
     std::uint32_t returned = 0;  // those that have come back
     std::uint8_t priority = kDefaultPriority;
     bool retry_is_next = true;
+    std::optional<Place> by_rank = {}, by_due = {};  // only while it may be served
     std::uint64_t size() const { return queue.size() + unseen + returned; }
-  };
-  // A key's place in `ranked_`. Keys that were never served go first, by their oldest records.
-  struct Place {
-    FairRank rank;
-    std::int64_t turn = 0;
-    friend auto operator<=>(const Place&, const Place&) = default;
   };
   struct Key {
     std::uint64_t hash = 0;
     std::vector<Lane> lanes;  // by priority
     std::uint32_t in_flight = 0;
+    std::uint32_t debt = 0;  // those of its leases that have overtaken another key
     std::uint32_t delayed = 0;
     std::uint32_t retrying = 0;  // those of the delayed records that a consumer has had
     std::optional<Nanos> served_at;
     KeyBucket bucket;
     bool parked = false;
 
-    // What refresh() has derived from those. A key is in the first three indexes only while it may
-    // be served.
-    std::optional<Place> place;
-    std::optional<Offset> first_unseen;
-    std::optional<std::uint64_t> first_return;
+    // What refresh() has derived from those.
+    std::optional<Offset> first_unseen;  // only while it may be served
     std::optional<std::pair<Nanos, std::uint64_t>> timer;
     std::uint64_t ready = 0;
     DeliveryLimits limits = 0;
     bool dormant = false;  // all its records wait
   };
-  // A key has a node of the hash table, a lane, and entries in two B-trees.
-  static constexpr std::uint64_t kKeyBytes = sizeof(Key) + sizeof(Lane) + 128;
+  // The lanes of one priority. A key that was never served is first by rank, and last by due.
+  struct Line {
+    absl::btree_map<Place, Key*> by_rank, by_due;
+    std::uint64_t spare_turns = 0;
+    std::uint32_t held = 0, debt = 0;
+  };
+  // A key has a node of the hash table, a lane, and entries in three B-trees.
+  static constexpr std::uint64_t kKeyBytes = sizeof(Key) + sizeof(Lane) + 160;
   enum class State : std::uint8_t { leased, waiting, free };
   struct Track {
     Key* key;
     // If free, Free::turn. 1 if it was leased for a token, or counts as `retrying`.
     std::uint64_t number : 48;
-    State state : 8;
+    State state : 6;
     std::uint8_t priority : 8;
+    bool is_debt_of_key : 1 = false;
+    bool is_debt_of_priority : 1 = false;
   };
   using Tracks = absl::btree_map<Offset, Track>;
   struct Free {
@@ -174,14 +185,13 @@ class FairTable {
   // What a lease has changed in the turns.
   struct TakenTurn {
     std::optional<Nanos> served_at;  // of the key, before the lease
+    std::uint64_t last;              // of its lane, like `retry_was_next`
     std::uint64_t free_turn : 48;    // the record's Free::turn
-    bool retry_was_next : 1;         // in its lane
-    bool is_oldest : 1;
-    int ranked_leases : 8;  // that it has added to `ranked_leases_`
+    bool retry_was_next : 1;
   };
 
   Key& key_of(std::uint64_t hash);
-  static Lane& lane_of(Key& key, std::uint8_t priority);
+  Lane& lane_of(Key& key, std::uint8_t priority);
   bool is_limited(const Key& key) const {
     return rules_.has_limits() && key.hash > Tenant::kUnread;
   }
@@ -203,6 +213,8 @@ class FairTable {
   bool resolve_fronts(Key& key);
   // Updates the indexes after a change to the key, and removes the key if nothing is left of it.
   void refresh(Key& key);
+  void place(Key& key, Lane& lane, bool may_be_served);
+  void count_lease(const Track& entry, int change);
   std::uint64_t room_of(const Key& key, DeliveryLimits& limits) const;
   void refresh_all();
 
@@ -211,7 +223,6 @@ class FairTable {
   const Free& first_returned(const Key& key, const Lane& lane) const;
   Choice choose(const Key& key, const Lane& lane) const;
   const Lane& lane_with_first_unseen(const Key& key) const;
-  const Lane& lane_with_first_return(const Key& key) const;
   void correct_waiting(const Key& key, KeyLoad& load, std::size_t& runs_left) const;
 
   LeaseTable& table_;
@@ -226,9 +237,8 @@ class FairTable {
   absl::btree_map<Offset, TakenTurn> taken_turns_;  // of each lease of lease()
   OffsetSet changed_;  // covers the queued records above the frontier that are not free and unseen
 
-  absl::btree_map<Place, Key*> ranked_;
+  ByPriority<Line> lines_;
   absl::btree_map<Offset, Key*> by_age_;
-  absl::btree_map<std::uint64_t, Key*> by_return_;
   absl::btree_map<std::pair<Nanos, std::uint64_t>, Key*> timers_;
   // The buckets of keys without records, until they are as full as that of a new key.
   absl::btree_map<std::uint64_t, KeyBucket> spent_;
@@ -241,13 +251,9 @@ class FairTable {
   std::uint64_t keys_at_lease_limit_ = 0, keys_at_rate_limit_ = 0;
   std::uint64_t queue_bytes_ = 0;
   std::uint64_t returns_ = 0;
-  Nanos last_served_at_{0};         // no two keys have the same time
-  std::int64_t ranked_leases_ = 0;  // that no turn of the oldest has made up for
-  bool oldest_retry_is_next_ = false;
+  std::uint64_t debts_ = 0;  // the leases that are one of either kind
+  Nanos last_served_at_{0};  // no two keys have the same time
   bool keeps_order_ = false, saves_memory_ = false;
-  // Where oldest() begins in `by_age_` and `by_return_`.
-  Offset age_cursor_{0};
-  std::uint64_t return_cursor_ = 0;
 };
 
 }  // namespace narad::delivery

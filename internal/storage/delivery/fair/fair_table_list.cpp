@@ -90,12 +90,11 @@ void FairTable::check_invariants() const {
     const std::uint64_t room = room_of(key, limits);
     // A bucket gains tokens without a refresh.
     NARAD_ASSERT(key.ready <= room && (key.ready > 0) == (room > 0) && key.limits == limits);
-    NARAD_ASSERT(key.place.has_value() == (room > 0));
     ready += key.ready;
-    placed += key.place ? 1 : 0;
     tracks += key.in_flight + key.delayed;
     for (const Lane& lane : key.lanes) {
-      NARAD_ASSERT(lane.size() > 0);
+      NARAD_ASSERT(lane.size() > 0 && lane.by_rank.has_value() == (room > 0));
+      placed += lane.by_rank ? 1 : 0;
       NARAD_ASSERT(hash != Tenant::kUnread || lane.queue.empty(), "an unread record is queued");
       tracks += lane.unseen + lane.returned;
       bytes += lane.queue.heap_bytes();
@@ -110,7 +109,11 @@ void FairTable::check_invariants() const {
     }
   }
   NARAD_ASSERT(ready == ready_ && tracks == tracked_.size() && bytes == queue_bytes_);
-  NARAD_ASSERT(placed == ranked_.size(), "two keys have one place");
+  for (const Line& line : lines_.each) {
+    NARAD_ASSERT(line.by_due.size() == line.by_rank.size() && line.debt <= line.held);
+    placed -= line.by_rank.size();
+  }
+  NARAD_ASSERT(placed == 0, "two keys have one place");
   for (const auto& [offset, entry] : tracked_) {
     NARAD_ASSERT(known.insert(offset) == 1 || changed_.contains(offset));
     NARAD_ASSERT(!table_.is_settled(offset));

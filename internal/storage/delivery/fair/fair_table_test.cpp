@@ -71,14 +71,38 @@ struct FairBench : Bench {
     table.check_invariants();
     keys.check_invariants();
   }
-  std::optional<Lease> lease(bool by_age = false) {
+  std::optional<FairTable::Choice> best() {
+    std::optional<FairTable::Choice> choice;
+    for (std::uint8_t priority = kFirstPriority; !choice && priority <= kLastPriority; ++priority)
+      choice = keys.leader(priority);
+    return choice;
+  }
+  std::optional<Lease> lease() {
     follow();
-    auto choice = keys.best();
-    if (choice && by_age) choice = keys.oldest(choice->rank.leases, choice->tenant.key);
+    return take(best(), {});
+  }
+  // A spare turn, which leases nothing unless a key is due.
+  std::optional<Lease> spare() {
+    follow();
+    keys.count_spare_turn(kDefaultPriority);
+    return take(keys.due(kDefaultPriority), {.key = true});
+  }
+  std::optional<Lease> take(const std::optional<FairTable::Choice>& choice,
+                            FairTable::Overtaken overtaken) {
     if (!choice) return std::nullopt;
     std::vector<Lease> out;
-    keys.lease(*choice, now + kVisibility, out);
+    keys.lease(*choice, overtaken, now + kVisibility, out);
     return out.at(0);
+  }
+  // Returns the keys of that many spare turns, with a dot for each in which none is due.
+  std::string spares(int count, std::string_view holders = "") {
+    std::string served;
+    while (count-- > 0) {
+      const std::optional<Lease> one = spare();
+      served += one ? log[one->offset.value()] : '.';
+      if (one && holders.find(served.back()) == std::string_view::npos) ack(*one);
+    }
+    return served;
   }
   // Returns the keys of the next leases, and acks each before the next unless it `holds` them.
   std::string serve(int count, bool holds = false) {
@@ -117,26 +141,40 @@ TEST(FairTable, Priorities_GoBeforeLeasesAndWithinOneKey) {
   EXPECT_EQ(b.serve(6, true), "aaccba");
 }
 
-TEST(FairTable, OldestTurn_ServesALowPriorityButNoKeyThatHoldsItsShare) {
+TEST(FairTable, SpareTurns_GoRoundTheKeysWhateverLeasesTheyHold) {
   FairBench b;
-  b.commit("sss", 5);
-  b.commit("t", 4);
-  b.commit("hhhh", 1);
-  EXPECT_EQ(b.lease(true)->offset, Offset(0));
-  EXPECT_EQ(b.lease(true)->offset, Offset(3)) << "s has a lease, and h has none";
+  b.commit("aaaaaaaa");
+  ASSERT_EQ(b.serve(3, true), "aaa");
+  b.commit("bbbccc");
+  EXPECT_EQ(b.spares(6), "abcabc");
 }
 
-TEST(FairTable, OldestTurn_GetsPastAnyNumberOfBusyKeys) {
+TEST(FairTable, SpareTurns_ComeByTheCubeOfTheDebtAndAtOnceWhenItEnds) {
   FairBench b;
-  std::string busy;
-  for (char key = 'A'; key < 'A' + 50; ++key)
-    busy += {key, key, static_cast<char>(-key), static_cast<char>(-key)};
-  b.commit(busy);
-  ASSERT_EQ(b.serve(100, true).size(), 100u);
-  b.commit("z", 5);
-  b.commit("0000", 1);
-  EXPECT_FALSE(b.lease(true));
-  EXPECT_EQ(b.lease(true).value().offset, Offset(200));
+  b.commit("aaaaaa");
+  EXPECT_EQ(b.spares(38, "a"), "a.......a" + std::string(26, '.') + "a..");
+  for (const std::uint64_t offset : {0U, 1U, 2U}) b.ack(b.table.held(Offset(offset))->lease);
+  EXPECT_EQ(b.spares(1), "a");
+}
+
+TEST(FairTable, SpareTurns_AreNotTakenByKeysThatKeepArriving) {
+  FairBench b;
+  b.commit("aaaa");
+  std::string served;
+  for (const char* key : {"b", "c", "d", "e", "f", "g"}) {
+    b.commit(key);
+    served += b.spares(1);
+  }
+  EXPECT_EQ(served, "abacda");
+}
+
+TEST(FairTable, SpareTurn_ThatNoConsumerHasSeen_IsNoDebtAndComesAgain) {
+  FairBench b;
+  b.commit("aabb");
+  (void)b.table.release(b.now, b.spare().value());
+  EXPECT_EQ(b.spares(2), "ab");
+  b.follow();
+  EXPECT_FALSE(b.keys.has_debt());
 }
 
 TEST(FairTable, MessageThatFailsAgainAtOnce_LosesItsHighPriority) {
@@ -152,7 +190,7 @@ TEST(FairTable, MessageThatFailsAgainAtOnce_LosesItsHighPriority) {
   EXPECT_EQ(served, "pphphphp");
 }
 
-TEST(FairTable, MessageThatAlwaysFails_GetsEverySecondDeliveryOfItsKeyAndOfTheOldestTurns) {
+TEST(FairTable, MessageThatAlwaysFails_GetsEverySecondDeliveryOfItsKey) {
   FairBench b;
   b.commit("aaaa");
   Offsets order;
@@ -162,14 +200,6 @@ TEST(FairTable, MessageThatAlwaysFails_GetsEverySecondDeliveryOfItsKeyAndOfTheOl
     (void)(one.offset == Offset(0) ? b.table.nack(b.now, one) : b.ack(one));
   }
   EXPECT_EQ(order, (Offsets{0, 0, 1, 0, 2, 0}));
-  b.commit("z", 5);
-  bool served = false;
-  for (int n = 0; n < 6 && !served; ++n) {
-    const Lease one = *b.lease(true);
-    served = one.offset == Offset(4);
-    (void)(one.offset == Offset(0) ? b.table.nack(b.now, one) : b.ack(one));
-  }
-  EXPECT_TRUE(served);
 }
 
 TEST(FairTable, LeaseLimit_HoldsBackOnlyItsKeyAndNoRecordWithoutAKey) {
@@ -225,6 +255,21 @@ TEST(FairTable, HigherRate_EndsTheWaitOfALowerOne) {
   b.keys.set_rules({true, 0, 1s}, {});
   b.now += 1s;
   EXPECT_EQ(b.serve(2), "a");
+}
+
+TEST(FairTable, ChangeOfTheRate_KeepsTheTokensOfKeysWithAndWithoutRecords) {
+  FairBench b({true, 0, 100s});
+  b.commit("aab");
+  ASSERT_EQ(b.serve(3), "ab");
+  b.now += 50s;
+  b.follow();
+  b.keys.set_rules({true, 0, 1000s}, {});
+  b.commit("bc");
+  EXPECT_EQ(b.serve(3), "c");
+  b.now += 499s;
+  EXPECT_EQ(b.serve(3), "");
+  b.now += 1s;
+  EXPECT_EQ(b.serve(3).size(), 2U);
 }
 
 TEST(FairTable, UnreadRecords_AreOneKeyAndWaitToBeIdentifiedUnderALimit) {
@@ -304,13 +349,11 @@ TEST(FairTable, RandomChanges_LeaseOnlyFreeRecordsAndLeaveNoneBehind) {
                static_cast<std::uint8_t>(random.range(2, 4)));
       for (auto n = random.below(5); n > 0; --n) disturb(b, random);
       b.follow();
-      const auto choice = step % 7 == 0 ? b.keys.lowest() : b.keys.best();
+      const auto choice = step % 7 == 0 ? b.keys.lowest() : b.best();
       if (!choice) continue;
       ASSERT_FALSE(b.table.is_settled(choice->offset) || b.table.is_waiting(choice->offset) ||
                    b.table.held(choice->offset));
-      std::vector<Lease> out;
-      b.keys.lease(step % 7 == 3 ? b.keys.oldest(UINT32_MAX, {}).value() : *choice,
-                   b.now + kVisibility, out);
+      (void)(step % 7 == 3 ? b.spare() : b.take(choice, {.priority = step % 2 == 0}));
     }
     b.table.set_rules({});
     for (int round = 0; round < 200 && b.table.frontier() < b.bounds.hwm; ++round) {
@@ -321,6 +364,7 @@ TEST(FairTable, RandomChanges_LeaseOnlyFreeRecordsAndLeaveNoneBehind) {
     b.now += 10s;
     b.follow();
     EXPECT_EQ(b.keys.bytes(), 0u);
+    EXPECT_FALSE(b.keys.has_debt());
   }
 }
 

@@ -22,9 +22,18 @@ struct KeyBucket {
   }
   void take(Time now, Time interval) { full_at = std::max(full_at, now) + interval; }
   void refund(Time interval) { full_at -= interval; }
-  // Call when the interval has changed, so that a debt from a lower rate does not last.
-  void adapt(Time now, Time interval) {
-    full_at = std::min(full_at, now + burst(interval) + interval);
+  // Call when the interval has changed; 0 means no limit. The bucket keeps the tokens that it has,
+  // as far as it can hold them. A full one stays full.
+  void adapt(Time now, Time before, Time interval) {
+    if (before == Time(0) || interval == Time(0) || full_at <= now) {
+      full_at = Time(0);
+      return;
+    }
+    const Time saved = std::max(now + burst(before) + before - full_at, Time(0));
+    const std::chrono::duration<double, std::nano> worth =
+        interval * (static_cast<double>(saved.count()) / static_cast<double>(before.count()));
+    const Time whole = burst(interval) + interval;
+    full_at = worth < whole ? now + whole - std::chrono::duration_cast<Time>(worth) : Time(0);
   }
 
   Time full_at{0};

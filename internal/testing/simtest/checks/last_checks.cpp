@@ -81,8 +81,8 @@ std::string why_it_keeps_space(Cluster& cluster, const Queue& queue) {
         const std::uint64_t bytes = frame_bytes_in(cluster.machine(node).disk(), path);
         if (bytes <= kIdleBytesMax) continue;
         std::string names;
-        for (const std::string& name : cluster.machine(node).disk().list(path).value())
-          names += cat(' ', name);
+        const auto files = cluster.machine(node).disk().list(path.substr(0, path.size() - 1));
+        for (const std::string& name : files.value()) names += cat(' ', name);
         return cat('n', node, " keeps ", bytes, " bytes in ", path, ", with", names, ": ",
                    settings.text);
       }

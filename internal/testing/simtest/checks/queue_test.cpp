@@ -6,6 +6,7 @@
 #include <fstream>
 #include <iterator>
 
+#include "internal/testing/simtest/checks/turn_bounds.h"
 #include "pkg/base/text.h"
 
 namespace narad::simtest::swarm {
@@ -13,6 +14,18 @@ namespace {
 
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
+
+TEST(TurnBounds, KeyOrPriorityThatIsPassedOver_IsReportedAtItsBound) {
+  const auto passes_until_reported = [](int priority) {
+    TurnBounds bounds(3, 2, 1);
+    bounds.waits({.id = {}, .key = "small", .priority = priority});
+    int passes = 0;
+    while (bounds.delivered({.id = {}, .key = "flood", .priority = 1}, false).empty()) ++passes;
+    return passes;
+  };
+  EXPECT_EQ(passes_until_reported(1), 120);
+  EXPECT_EQ(passes_until_reported(5), 71);
+}
 
 class QueueModel : public ::testing::Test {
  protected:

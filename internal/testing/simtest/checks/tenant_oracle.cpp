@@ -127,10 +127,10 @@ void TenantOracle::check_priority(const Job& job, Time visible, Time now) {
     below_first += earlier.below_first;
   }
   // A tenth is theirs. The rest allows for offers that are out of date.
-  if (worse > 2 * all / kOldestEvery + setup_.workers + 2)
+  if (worse > 2 * all / kSpareEvery + setup_.workers + 2)
     fail(now,
          cat("lower priorities got ", worse, " of ", all, " responses ahead of job ", job.number));
-  if (below_first > 2 * messages / kOldestEvery + setup_.workers + 2 * std::uint64_t{setup_.batch})
+  if (below_first > 2 * messages / kSpareEvery + setup_.workers + 2 * std::uint64_t{setup_.batch})
     fail(now, cat("lower priorities got ", below_first, " of ", messages,
                   " deliveries ahead of job ", job.number));
   const bool low_waits = std::ranges::any_of(unfinished_, [this](std::uint64_t number) {

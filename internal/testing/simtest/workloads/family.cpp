@@ -23,6 +23,7 @@ std::span<const Family::Operation> Family::operations() {
       {"settle", 220, &Family::settle, {"POST /ack"}, true},
       {"settle_batch", 20, &Family::settle_batch, {"POST /ack:batch"}},
       {"crowd", 20, &Family::crowd, {}},
+      {"compete", 15, &Family::compete, {}, false, 0},
       {"long_poll", 30, &Family::long_poll, {}},
       {"hang_up", 10, &Family::hang_up, {}},
       {"heartbeat", 15, &Family::heartbeat, {}, false, 8},

@@ -50,6 +50,7 @@ class Family {
     Time wait{0};
     std::optional<Time> visibility;
     std::int64_t most = 1;
+    int node = -1;
   };
   struct Received {
     Reply reply;
@@ -108,6 +109,7 @@ class Family {
   Request produce_request(const std::vector<Content>& contents, bool through_sqs);
   void check_space(const Reply& accepted, std::size_t bytes);
   Task<bool> send();
+  Task<bool> send(std::vector<Content> contents, bool through_sqs);
   Task<void> produce(Queue&);
   Task<void> build_up(Queue& queue);
   Task<void> flow(Queue&);
@@ -128,6 +130,11 @@ class Family {
   Task<void> hang_up(Queue& queue);
   Task<void> idle(Queue& queue);
   Task<void> scale_to_zero(Queue& queue);
+
+  // turns.cpp
+  void add_jobs(std::vector<Content>& contents, std::int64_t count, const std::string& key,
+                int priority);
+  Task<void> compete(Queue&);
 
   // settlements.cpp
   Task<Reply> send_settlement(Queue& queue, Lease lease, Settlement how);
@@ -174,7 +181,7 @@ class Family {
   std::set<std::string> choices_;
   std::map<const Operation*, std::uint32_t> weights_;  // of the operations that it has
   std::optional<Phase> finished_;
-  bool drains_ = false;
+  bool drains_ = false, has_competed_ = false;
 
   std::deque<Queue> queues_;
   Queue *top_ = nullptr, *child_ = nullptr;

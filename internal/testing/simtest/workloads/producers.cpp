@@ -129,11 +129,16 @@ void Family::check_space(const Reply& accepted, std::size_t bytes) {
 // Returns whether the topic has accepted the messages.
 Task<bool> Family::send() {
   current_ = top_;
-  const bool through_sqs = uses("sqs", 40), has_window = top().settings().window > 0s;
+  const bool through_sqs = uses("sqs", 40);
   std::vector<Content> contents(through_sqs                ? 1
                                 : uses("deep_backlog", 15) ? random_.range(100, 600)
                                                            : one_of<std::size_t>({1, 1, 2, 5}));
   for (Content& content : contents) content = draw_content(through_sqs);
+  return send(std::move(contents), through_sqs);
+}
+
+Task<bool> Family::send(std::vector<Content> contents, bool through_sqs) {
+  const bool has_window = top().settings().window > 0s;
   const Request request = produce_request(contents, through_sqs);
   const Reply reply =
       co_await (has_window && !cluster_.all_disks_stay_full ? client_.insist(request)

@@ -36,6 +36,10 @@ class TenantWorld final : public LightWorld {
   static metastore::TopicRowPtr row_at(LightNode& at) {
     return at.node.broker().view()->topics.get(kTenantTopic);
   }
+  void configure(node::NodeOptions& options, sim::Machine& machine) override {
+    if (machine.id() == 0 && option("old_member") != 0)
+      options.release.feature_level = kSpareTurnsFeatureLevel - 1;
+  }
   Task<void> serve(LightNode& at, sim::Machine& machine) override;
   Task<void> work(LightNode& at, std::set<std::uint64_t>& acking);
   Task<void> produce(LightNode& at, std::vector<Job> jobs, std::chrono::milliseconds delay);
@@ -302,6 +306,7 @@ sim::Plan tenants_plan_of(std::uint64_t seed) {
     plan.options["batch"] = 9;
     plan.options["burst_low"] = 400;
   }
+  plan.options["old_member"] = one_of({0, 0, 0, 1});
   return plan;
 }
 

@@ -111,6 +111,7 @@ Task<Family::Received> Family::request_messages(Queue& queue, Poll poll) {
     if (repeats) members["ReceiveRequestAttemptId"] = cat('"', random_.next(), '"');
     request = sqs(queue, "ReceiveMessage", std::move(members));
   }
+  request.node = poll.node;
   const std::set<std::size_t> waiting =
       poll.wait > 0s ? queue.certainly_ready() : std::set<std::size_t>();
   Received got{co_await client_.once(request), {}};
