@@ -78,14 +78,14 @@ double quiet_p99_ms(Cluster& cluster, const std::string& prefix) {
   return percentile(times, 0.99);
 }
 
-void measure_quiet_key() {
-  Cluster cluster(ClusterOptions{.testing = false});
+void measure_quiet_key(const std::string& name, const std::string& binary) {
+  Cluster cluster(ClusterOptions{.testing = false, .binary = binary});
   start_fair(cluster, true);
   const double alone = quiet_p99_ms(cluster, "alone");
   peers::Traffic flood;
   flood.keys = 1;
   fill_backlog(cluster, flood, 100'000);
-  state("quiet key without a flood, p99", alone, "ms");
+  state(name, alone, "ms");
   report("  beside a flood, p99", quiet_p99_ms(cluster, "beside"), "ms",
          2 * alone + static_cast<double>(kFairJob.count()), true);
 }
@@ -96,9 +96,14 @@ struct FairFlow {
   bool from_backlog = false;  // the consumers begin with 300,000 messages, and nobody produces
 };
 
-double flow_rate(const FairFlow& flow, bool fair, const std::string& binary) {
-  Cluster cluster(ClusterOptions{.testing = false, .binary = binary});
-  start_fair(cluster, fair);
+struct FairSide {
+  bool fair = false;
+  std::string binary = {};  // empty: this build
+};
+
+double flow_rate(const FairFlow& flow, const FairSide& side) {
+  Cluster cluster(ClusterOptions{.testing = false, .binary = side.binary});
+  start_fair(cluster, side.fair);
   peers::Traffic traffic;
   traffic.keys = flow.keys;
   peers::Generator generator(ports_of(cluster));
@@ -122,14 +127,12 @@ double flow_rate(const FairFlow& flow, bool fair, const std::string& binary) {
   return rate;
 }
 
-// Compares a topic of this build with one without `fair` of `binary`, which may be empty.
-void compare_flows(const std::string& name, const FairFlow& flow, bool fair,
-                   const std::string& binary, double target, std::size_t pairs) {
+void compare_flows(const std::string& name, const FairFlow& flow, const FairSide& ours,
+                   const FairSide& theirs, double target, std::size_t pairs) {
   std::vector<double> ratios;
   for (std::size_t pair = 0; pair < pairs; ++pair) {
-    const double first = pair % 2 == 0 ? flow_rate(flow, fair, "") : flow_rate(flow, false, binary);
-    const double second =
-        pair % 2 == 0 ? flow_rate(flow, false, binary) : flow_rate(flow, fair, "");
+    const double first = flow_rate(flow, pair % 2 == 0 ? ours : theirs);
+    const double second = flow_rate(flow, pair % 2 == 0 ? theirs : ours);
     ratios.push_back(pair % 2 == 0 ? first / second : second / first);
   }
   if (target > 0) {
@@ -226,26 +229,34 @@ int main(int argc, char** argv) {
   std::string baseline;
   narad::Flags flags("./dev bench fair", "Measures what fair topics give and cost.");
   flags.number("--rounds", rounds, "pairs of runs for each ratio");
-  flags.program("--baseline", baseline, "the narad binary that the row plain compares with");
-  const std::vector<std::string> names{"memory",  "cpu",   "quiet",   "flow",
-                                       "batches", "plain", "failover"};
+  flags.program("--baseline", baseline,
+                "the narad binary that the rows plain and baseline compare with");
+  const std::vector<std::string> names{"memory",  "cpu",   "quiet",    "flow",
+                                       "batches", "plain", "baseline", "failover"};
   return run_rows(flags, argc, argv, names, [&](const Rows& rows) {
     if (rows.selects("memory")) measure_table_memory();
     if (rows.selects("cpu")) measure_table_cpu(rounds);
-    if (rows.selects("quiet")) measure_quiet_key();
+    if (rows.selects("quiet")) measure_quiet_key("quiet key without a flood, p99", "");
     if (rows.selects("flow")) {
-      compare_flows("flow with 1,000 keys", {1'000}, true, "", 0.8, rounds);
-      compare_flows("flow with a key for each message", {kKeyForEachMessage}, true, "", 0.8,
+      compare_flows("flow with 1,000 keys", {1'000}, {true}, {}, 0.8, rounds);
+      compare_flows("flow with a key for each message", {kKeyForEachMessage}, {true}, {}, 0.8,
                     rounds);
     }
     if (rows.selects("batches")) {
-      compare_flows("batches with 1,000 keys", {1'000, 100}, true, "", 0, rounds);
-      compare_flows("the same from a backlog", {1'000, 100, true}, true, "", 0, rounds);
+      compare_flows("batches with 1,000 keys", {1'000, 100}, {true}, {}, 0, rounds);
+      compare_flows("the same from a backlog", {1'000, 100, true}, {true}, {}, 0, rounds);
     }
     if (rows.selects("plain")) {
-      compare_flows("fair flow without keys", {0}, true, baseline, 0.97, rounds);
+      compare_flows("fair flow without keys", {0}, {true}, {false, baseline}, 0.97, rounds);
       if (!baseline.empty())
-        compare_flows("flow without fair", {1'000}, false, baseline, 0.97, rounds);
+        compare_flows("flow without fair", {1'000}, {}, {false, baseline}, 0.97, rounds);
+    }
+    if (rows.selects("baseline") && !baseline.empty()) {
+      const FairSide before{true, baseline};
+      measure_quiet_key("baseline's quiet key without a flood, p99", baseline);
+      compare_flows("fair flow, ratio to the baseline", {1'000}, {true}, before, 0.95, rounds);
+      compare_flows("the same in batches", {1'000, 100}, {true}, before, 0.95, rounds);
+      compare_flows("the same from a backlog", {1'000, 100, true}, {true}, before, 0.95, rounds);
     }
     if (rows.selects("failover")) measure_fair_failover();
   });

@@ -49,6 +49,8 @@ Result<bool> may_serve(Purpose purpose, const Standing& standing) {
   if (standing.rebuilding) return store_failure(kRebuildingText).with_reason(kRebuilding);
   if (purpose == Purpose::read) return true;
   if (standing.awaited && purpose != Purpose::dead_letter) return *standing.awaited;
+  // A node that learns of its successor while it opens the partition may lack the last commits.
+  if (move == MoveState::gone) return new_owner();
   // It would show running and acked jobs as ready.
   if (purpose == Purpose::inspect)
     return standing.collecting ? changing_owner() : Result<bool>(true);
@@ -58,8 +60,7 @@ Result<bool> may_serve(Purpose purpose, const Standing& standing) {
                      !standing.hung && !standing.collecting;
   if (purpose == Purpose::change) return stays ? Result<bool>(true) : changing_owner();
   // Unlike a freeze, the wait for a first leader may take long.
-  if (move == MoveState::gone || (move == MoveState::unconfirmed && !standing.has_leader))
-    return unless_moved(move);
+  if (move == MoveState::unconfirmed && !standing.has_leader) return not_confirmed();
   if (!stays || standing.sealed) return false;
   if (purpose == Purpose::dead_letter) return true;
   if (standing.paused) return false;

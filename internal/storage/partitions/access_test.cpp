@@ -45,12 +45,12 @@ TEST(Access, EachStanding_AllowsWhatItsRowSays) {
   EXPECT_EQ(answers({.move = MoveState::frozen, .has_leader = false}), "UnnyOOyy");
   EXPECT_EQ(answers({.move = MoveState::unconfirmed}), "UnnUUOyy");
   EXPECT_EQ(answers({.move = MoveState::unconfirmed, .has_leader = false}), "UUUUUOyy");
-  EXPECT_EQ(answers({.move = MoveState::gone}), "OOOOOOyy");
+  EXPECT_EQ(answers({.move = MoveState::gone}), "OOOOOOOy");
 }
 
 TEST(Access, SeveralObstacles_AnErrorIsNotHiddenByAWait) {
   EXPECT_EQ(answers({.move = MoveState::unconfirmed, .sealed = true}), "UnnUUOyy");
-  EXPECT_EQ(answers({.move = MoveState::gone, .replaced = true, .paused = true}), "OOOOOOyy");
+  EXPECT_EQ(answers({.move = MoveState::gone, .replaced = true, .paused = true}), "OOOOOOOy");
   EXPECT_EQ(answers({.move = MoveState::frozen, .rebuilding = true, .paused = true}), "URRyORRR");
 }
 

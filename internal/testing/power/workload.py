@@ -35,6 +35,7 @@ class Workload:
         self.statuses: dict[str, int] = {}  # that a GET of each created or deleted topic must have
         self.moves = 0
         self.stragglers = 0
+        self.jobs_fail = True  # until every client has ended
         self.failing: dict[int, tuple[int, int]] = {}  # the partitions and offsets of the stuck jobs, by their numbers
         self.stopping = threading.Event()
         self.threads = ThreadPoolExecutor(max_workers=16)
@@ -106,7 +107,7 @@ class Workload:
             return
         ledger = self.ledgers[topic]
         leases = {m["receipt_handle"]: ledger.note_delivery((m["partition"], m["offset"]), m["payload"]["text"]) for m in body["messages"]}
-        if topic == "stuck" and not self.stopping.is_set():
+        if topic == "stuck" and self.jobs_fail:
             places = {m["receipt_handle"]: (m["partition"], m["offset"]) for m in body["messages"]}
             for handle in [handle for handle, number in leases.items() if number % STUCK_JOB_INTERVAL == 0]:
                 self.failing[leases.pop(handle)] = places[handle]
@@ -170,6 +171,7 @@ class Workload:
         """Stops the clients, and checks all that was confirmed. Returns the number of those messages."""
         self.stop()
         self.check_clients()
+        self.jobs_fail = False
         self.stragglers = self.count_stragglers()
         self.ledgers["stuck"].delivered -= self.failing.keys()
         for ledger in self.ledgers.values():

@@ -442,6 +442,9 @@ TEST_F(FairDelivery, OldestRecordIsInTheStore_BetterPrioritiesOfItsKeyGoOn) {
   EXPECT_EQ(serve(1), Offsets{1});
   data.bounds.local = Offset(1);
   data.fetched_at = world.env.clock.mono() + 2h;
+  options.fair = {{kLastPriority, UINT32_MAX}, FairTerms::Turn::leader, true};
+  EXPECT_FALSE(try_consume());
+  options.fair = {};
   EXPECT_EQ(serve(99).size(), 99U);
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/core/model/messages/attributes.h"
+#include "internal/storage/partition_log/stand_in_index.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/closed_log.h"
 #include "pkg/seglog/names.h"
@@ -43,6 +44,13 @@ void FreeingWatch::note_stand_ins(const std::string& node, const sim::SimFs& dis
                                   const storage::OpenPartition& open) {
   Log& log = logs_[{open.incarnation, open.id.partition}];
   Offset& read_to = log.read_to[node];
+  // A tiered log can write, upload and remove a segment between two looks.
+  if (const Offset local = open.log->first_local_segment().base;
+      read_to < local && !open.follower()) {
+    for (const auto& [first, own] : open.log->stand_ins().newest()) {
+      if (own >= read_to && own < local) log.stand_ins[first] = std::max(log.stand_ins[first], own);
+    }
+  }
   for (const seglog::StandInFrame& frame :
        stand_ins_on(disk, *open.log, std::exchange(read_to, open.log->hwm()))) {
     for (std::size_t i = 0; i < frame.table.originals.size(); ++i) {

@@ -28,7 +28,7 @@ class FreeingWatch {
   struct Log {
     Offset gone_below{0};
     // The messages whose stand-ins any replica has shown, with the own offset of the newest. The
-    // watch reads them from the files, so that it does not rely on the chain or the index.
+    // watch reads them from the files, and relies on the index only for those that it has missed.
     std::map<Offset, Offset> stand_ins;
     std::map<std::string, Offset> read_to;  // by node
     Offset local_from{0};                   // at its owner, when that was last seen

@@ -28,8 +28,14 @@ constexpr std::string_view kFindingsOfFaults[] = {"slow_node",       "server_err
 Task<std::string> why_not_freed(Cluster& cluster, Client& client, Queue& queue) {
   const Settings& settings = queue.settings();
   if (settings.window > 30s) co_return "";
-  if (settings.keep_acked && *settings.keep_acked <= 5s)
-    co_return why_it_keeps_space(cluster, queue);
+  if (settings.keep_acked && *settings.keep_acked <= 5s) {
+    const std::string why = why_it_keeps_space(cluster, queue);
+    if (why.empty() || queue.doubts() == 0) co_return why;
+    // A stray can arrive after the last drain, and is no finished work.
+    const Reply left =
+        co_await client.insist({"GET", cat("/v1/topics/", queue.name(), "/messages")});
+    co_return left.body["messages"].items().empty() ? why : "";
+  }
   if (settings.retention == kLong || settings.keep_acked.value_or(0s) > settings.retention)
     co_return "";
   // After a wrong clock, a single node may wait for a day.

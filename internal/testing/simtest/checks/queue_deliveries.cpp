@@ -240,7 +240,8 @@ void Queue::check_rate(Job& job, const Response& response) {
   std::vector<Time>& turns = turns_[{job.content.key, job.place->partition}];
   turns.push_back(response.span.from);
   for (std::size_t i = 0; i < turns.size(); ++i) {
-    const std::chrono::duration<double> length = response.span.to - turns[i] + 1s;
+    // Concurrent responses are judged in any order.
+    const std::chrono::duration<double> length = judge_.now() - turns[i] + 1s;
     if (static_cast<double>(turns.size() - i) > settings_.key_rate_max * length.count() + 1)
       return broken(
           kLimitsHold, job,

@@ -67,7 +67,8 @@ RunResult Run::run(const sim::RunRequest& request) {
   cluster_.sim.set_recording(request.record);
   cluster_.client_tasks().spawn("run", direct());
   while (!has_ended_ && cluster_.judge.violation().empty()) {
-    cluster_.sim.run_for(100ms);
+    // A node with a fault may own a partition for only a moment.
+    cluster_.sim.run_for(cluster_.healthy_since() == Time::max() ? 20ms : 100ms);
     cluster_.observe();
   }
   RunResult result;
