@@ -67,6 +67,7 @@ void describe(TopicBacklog& m, json::Table& t) {
   t.objects("partitions", m.partitions, describe, kPartitionsMax);
   t.optional("consumers", m.consumers);
   t.optional_objects("in_parent", m.in_parent, describe);
+  t.optional_objects("uncounted", m.uncounted, describe);
 }
 
 void describe(SeenConsumer& m, json::Table& t) {

@@ -62,6 +62,8 @@ struct TopicBacklog {
   std::vector<PartitionBacklog> partitions;   // those that the node owns and has figures for
   std::vector<std::uint32_t> consumers = {};  // hashes of those that have polled this node
   std::vector<Uncopied> in_parent = {};  // for the parent's partitions that the node owns; level 14
+  // Those that have no figures, with only the finished work that they hold; level 14.
+  std::vector<PartitionBacklog> uncounted = {};
   friend bool operator==(const TopicBacklog&, const TopicBacklog&) = default;
 };
 

@@ -39,15 +39,17 @@ std::uint64_t count_consumers(const Reports& reports, const Topic& wanted) {
 
 // Returns what the owner reported about the partition, or null. A report of any other node is
 // ignored, so a partition that is moving counts once.
-const wire::PartitionBacklog* find_reported(const Reports& reports, const metastore::TopicRow& row,
-                                            PartitionId partition) {
+const wire::PartitionBacklog* find_reported(
+    const Reports& reports, const metastore::TopicRow& row, PartitionId partition,
+    std::vector<wire::PartitionBacklog> wire::TopicBacklog::* list =
+        &wire::TopicBacklog::partitions) {
   const auto owner = reports.find(row.assignments[partition.value()].owner_node);
   const wire::TopicBacklog* topic =
       owner == reports.end() ? nullptr : find_topic(owner->second, row.topic);
   if (topic == nullptr) return nullptr;
   const auto found =
-      std::ranges::find(topic->partitions, partition, &wire::PartitionBacklog::partition);
-  return found == topic->partitions.end() ? nullptr : &*found;
+      std::ranges::find((topic->*list), partition, &wire::PartitionBacklog::partition);
+  return found == (topic->*list).end() ? nullptr : &*found;
 }
 
 void add_to_disks(const Assignment& row, const wire::PartitionBacklog& reported,
@@ -69,12 +71,20 @@ void add_to_disks(const Assignment& row, const wire::PartitionBacklog& reported,
 
 messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row) {
   messages::TopicBacklog total;
+  const auto add_space = [&](const wire::PartitionBacklog& reported) {
+    add_to_disks(row.assignments[reported.partition.value()], reported, total.on_disks);
+    if (reported.held.bytes <= total.held.bytes) return;
+    total.held = reported.held;
+    total.held_in = reported.partition;
+  };
   for (std::uint32_t p = 0; p < row.assignments.size(); ++p) {
     // An unused partition is known to be empty, whoever owns it.
     if (!storage::may_have_records(row.assignments[p])) continue;
     const wire::PartitionBacklog* reported = find_reported(reports, row, PartitionId(p));
     if (reported == nullptr) {
       ++total.partitions_unavailable;
+      reported = find_reported(reports, row, PartitionId(p), &wire::TopicBacklog::uncounted);
+      if (reported != nullptr) add_space(*reported);
       continue;
     }
     total.messages += reported->messages;
@@ -85,11 +95,7 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.size_bytes += reported->size_bytes;
     total.finished_bytes += reported->finished_bytes;
     total.freeable_bytes += reported->freeable_bytes;
-    add_to_disks(row.assignments[p], *reported, total.on_disks);
-    if (reported->held.bytes > total.held.bytes) {
-      total.held = reported->held;
-      total.held_in = PartitionId(p);
-    }
+    add_space(*reported);
     total.oldest_age_ms = std::max(total.oldest_age_ms, reported->oldest_age_ms);
     total.stored_for_ms = std::max(total.stored_for_ms, reported->stored_for_ms);
     total.partitions_at_ack_limit += reported->at_ack_limit ? 1 : 0;
@@ -241,7 +247,13 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
       const Assignment& row = topic->assignments[p];
       if (!row.used || row.owner_node != node_id_) continue;
       const auto found = tracker_.find({name, PartitionId(p)}, row);
-      if (!found) continue;
+      if (!found) {
+        if (const HeldSpace held = tracker_.held({name, PartitionId(p)});
+            held.bytes > 0 && view->feature_level >= kStragglersFeatureLevel)
+          own.uncounted.push_back(
+              {.partition = PartitionId(p), .size_bytes = held.bytes, .held = held});
+        continue;
+      }
       const BacklogFigures& figures = found->figures;
       // Acks behind a message that waits do not count against the limit.
       const bool at_limit =
@@ -261,7 +273,8 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
       if (!lags.contains(parent)) lags[parent] = lags_(parent);
       own.in_parent = uncopied_to(topic->topic, lags[parent]);
     }
-    if (!own.partitions.empty() || !own.consumers.empty() || !own.in_parent.empty())
+    if (!own.partitions.empty() || !own.consumers.empty() || !own.in_parent.empty() ||
+        !own.uncounted.empty())
       report.topics.push_back(std::move(own));
   }
   return report;

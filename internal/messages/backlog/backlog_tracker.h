@@ -76,6 +76,10 @@ class BacklogTracker {
     std::uint64_t passed_bytes = 0;  // see correct_division()
   };
   using AskAboutFreeing = std::function<Freeing(const TopicPartition&, const BacklogFigures&)>;
+  // Returns what holds the partition's finished work, even if it has no figures.
+  HeldSpace held(const TopicPartition& id) const {
+    return freeing_ ? freeing_(id, {}).held : HeldSpace();
+  }
   void ask_about_freeing(AskAboutFreeing ask) { freeing_ = std::move(ask); }
 
   // Call these when a partition has been opened or closed, and when its files have changed or

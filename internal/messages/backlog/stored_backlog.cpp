@@ -244,7 +244,11 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
     stored.complete = true;
   }
   const Offset first_segment = std::min(start.value_or(segments.front().base), end);
-  const Offset oldest = marks.stand_ins_end > first_segment ? Offset(0) : first_segment;
+  // A failover in a tiered log can lose both marks.
+  const bool may_have_stragglers =
+      marks.stand_ins_end > first_segment ||
+      (how.leaves_stragglers && (start || marks.settled_below > Offset(0)));
+  const Offset oldest = may_have_stragglers ? Offset(0) : first_segment;
   const delivery::StoredStateQuery query{
       row.incarnation.value(), std::min(marks.settled_below, oldest), how.now, how.setback};
   NARAD_TRY(const delivery::StoredState state, delivery::read_stored_state(fs, directory, query));

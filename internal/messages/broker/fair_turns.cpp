@@ -15,6 +15,11 @@ std::uint32_t capped(std::uint64_t number) {
   return static_cast<std::uint32_t>(std::min<std::uint64_t>(number, UINT32_MAX));
 }
 
+// Returns the leases that a worse priority needs to keep up a tenth of the deliveries.
+std::uint32_t free_debt(const FairOffer& all, std::uint8_t leader) {
+  return all.lines[leader].held / (kSpareEvery - 1);
+}
+
 // The leader of a source, under some terms.
 struct Claim {
   FairRank rank;
@@ -54,13 +59,15 @@ void add_offer(FairOffer& all, const FairOffer& more) {
   }
 }
 
-std::uint32_t FairTurns::SpareCount::for_leader(std::uint32_t room) const {
+std::uint32_t FairTurns::SpareCount::for_leader(std::uint32_t room, std::uint32_t least) const {
   const std::int64_t spare = std::max<std::int64_t>(leases + room, 0) / kSpareEvery;
+  if (spare < least) return room;
   return room - static_cast<std::uint32_t>(std::min<std::int64_t>(spare, room));
 }
 
-std::uint32_t FairTurns::SpareCount::take(std::uint32_t room) {
-  const std::int64_t spare = std::clamp<std::int64_t>(leases / (kSpareEvery - 1), 0, room);
+std::uint32_t FairTurns::SpareCount::take(std::uint32_t room, std::uint32_t least) {
+  if (leases / (kSpareEvery - 1) < least) return 0;
+  const std::int64_t spare = std::min<std::int64_t>(leases / (kSpareEvery - 1), room);
   leases -= spare * kSpareEvery;
   return static_cast<std::uint32_t>(spare);
 }
@@ -130,26 +137,32 @@ FairTurns::Share FairTurns::choose_priority(const FairOffer& all, std::uint8_t l
     if (!contests) lines_[priority].granted = 0;
     is_contested = is_contested || contests;
   }
+  // A worker may run its batch in sequence, so one slow job in each batch would stop them all. The
+  // spare turns that the pool can afford therefore go into one batch.
+  const std::uint32_t least = std::clamp(free_debt(all, leader), 1U, request.max);
   // A batch takes its spare turns last, when the leader's leases in it offset the others' debts.
   const std::uint32_t room = request.room;
-  if (!is_contested || room == request.max || among_priorities_.for_leader(room) == 0) {
-    for (std::uint32_t left = among_priorities_.take(room); left > 0; --left)
+  if (!is_contested || room == request.max || among_priorities_.for_leader(room, least) == 0) {
+    for (std::uint32_t left = among_priorities_.take(room, least); left > 0; --left)
       grant_spare_turn(all, leader);
   }
   for (std::uint8_t priority = leader; priority <= kLastPriority; ++priority) {
     if (lines_[priority].granted > 0) return {priority, std::min(lines_[priority].granted, room)};
   }
-  return {leader, is_contested ? std::max(among_priorities_.for_leader(room), 1U) : room};
+  return {leader, is_contested ? std::max(among_priorities_.for_leader(room, least), 1U) : room};
 }
 
 void FairTurns::grant_spare_turn(const FairOffer& all, std::uint8_t leader) {
-  // A large pool of workers needs that many leases to keep up a tenth of the deliveries.
-  const std::uint64_t free = all.lines[leader].held / (kSpareEvery - 1);
+  const std::uint64_t free = free_debt(all, leader);
   std::uint64_t earliest = ++spare_turns_ + 1, place = 0;
   Line* winner = nullptr;
   for (unsigned priority = leader + 1U; priority <= kLastPriority; ++priority) {
-    if (!all.lines[priority].waits()) continue;
     Line& line = lines_[priority];
+    if (!all.lines[priority].waits()) {
+      // With a debt, it would begin its long wait again whenever its offer lapses for a moment.
+      if (all.lines[priority].debt == 0) line.last = spare_turns_;
+      continue;
+    }
     const std::uint64_t debt = std::uint64_t{all.lines[priority].debt} + line.granted;
     const std::uint64_t due = due_turn(line.last, debt - std::min(debt, free), ++place);
     if (due >= earliest) continue;

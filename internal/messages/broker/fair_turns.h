@@ -52,10 +52,11 @@ class FairTurns {
  private:
   // Makes each tenth lease a spare turn.
   struct SpareCount {
-    // Returns how many leases go to the leader, if the spare turns are the last of that many.
-    std::uint32_t for_leader(std::uint32_t room) const;
+    // Returns how many leases go to the leader, if the spare turns are the last of that many. In
+    // both, spare turns wait until they are at least `least`.
+    std::uint32_t for_leader(std::uint32_t room, std::uint32_t least) const;
     // Returns the spare turns that are due within that many leases, and gives them only once.
-    std::uint32_t take(std::uint32_t room);
+    std::uint32_t take(std::uint32_t room, std::uint32_t least = 1);
     std::int64_t leases = 0;  // that no spare turn has made up for
   };
   struct Line {

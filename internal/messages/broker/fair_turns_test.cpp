@@ -110,6 +110,36 @@ TEST(FairTurns, Batches_GiveTheirLastTenthToAWorsePriority) {
   }
 }
 
+TEST(FairTurns, EndlessJobs_StopFewOfTheWorkersThatRunTheirBatchesInSequence) {
+  std::vector sources{fair_source(0, {1, 0}), fair_source(1, {5, 0})};
+  FairTurns turns;
+  std::vector<int> stopped_at;
+  for (int batch = 1; batch <= 200; ++batch) {
+    sources[0].offer.lines[1].held = 110 - sources[1].offer.lines[5].debt;  // of eleven others
+    const std::uint32_t debt = sources[1].offer.lines[5].debt;
+    for (std::uint32_t room = 10; room > 0;) {
+      const FairTurns::Turn turn = turns.choose(sources, {{}, 10, room}).value();
+      turns.on_leased(turn, turn.max);
+      room -= turn.max;
+      if (turn.terms.overtakes) sources[1].offer.lines[5].debt += turn.max;
+    }
+    if (sources[1].offer.lines[5].debt > debt) stopped_at.push_back(10 * batch);
+  }
+  EXPECT_EQ(stopped_at, (std::vector{100, 200, 900}));
+}
+
+TEST(FairTurns, PriorityThatBeginsToWait_HasSavedNoTurnsForItsDebt) {
+  std::vector sources{fair_source(0, {1, 0})};
+  FairTurns turns;
+  for (int n = 0; n < 1'000; ++n) turns.on_leased(turns.choose(sources, {}).value(), 1);
+  sources.push_back(fair_source(1, {5, 0}));
+  sources[1].offer.lines[5].debt = 1;  // through another node
+  int passed = 0;
+  for (; turns.choose(sources, {}).value().id == 0; ++passed)
+    turns.on_leased({0, {{1, 0}, FairTerms::Turn::leader}, 1, 0, true}, 1);
+  EXPECT_EQ(passed, 79);
+}
+
 TEST(FairTurns, BatchesCutToOneMessage_StillHaveEveryTenthSpare) {
   EXPECT_EQ(turns_of({fair_source(0, {1, 0}), fair_source(1, {5, 0})}, 30, {{}, 50, 50}),
             "000000000100000000010000000001");

@@ -2,11 +2,25 @@
 
 #include <algorithm>
 
+#include "internal/storage/delivery/stored_state.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 
 namespace narad::fanout {
+
+// A failover in a tiered log can lose the marks of freeing, so only the position is proof.
+bool may_have_stragglers(FileSystem& fs, const std::string& directory, Incarnation incarnation,
+                         Offset first_segment, bool is_tiered) {
+  if (first_segment == Offset(0)) return false;
+  const auto names = fs.list(directory);
+  const auto is_mark = [](const std::string& name) {
+    return name.ends_with(seglog::kSettledSuffix) || name.ends_with(seglog::kStandInsSuffix);
+  };
+  if (!is_tiered && names && std::ranges::none_of(names.value(), is_mark)) return false;
+  const auto stored = delivery::read_stored_state(fs, directory, {incarnation.value()});
+  return !stored || stored.value().positions.frontier < first_segment;
+}
 
 std::optional<metastore::OffsetRange> read_closed_range(FileSystem& fs,
                                                         const std::string& directory,
@@ -18,11 +32,6 @@ std::optional<metastore::OffsetRange> read_closed_range(FileSystem& fs,
   if (expected != LogId(0) && value->log != expected) return std::nullopt;
   const auto names = fs.list(directory);
   if (!names) return std::nullopt;
-  // Only an open log knows its oldest straggler.
-  if (std::ranges::any_of(names.value(), [](const std::string& name) {
-        return name.ends_with(seglog::kStandInsSuffix);
-      }))
-    return std::nullopt;
   // Segment names sort by base offset.
   for (const std::string& name : names.value()) {
     if (const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix)) {

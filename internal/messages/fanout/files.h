@@ -10,6 +10,11 @@
 
 namespace narad::fanout {
 
+// Whether the closed log may have unsettled messages below its first segment, which only an open
+// log can find.
+bool may_have_stragglers(FileSystem& fs, const std::string& directory, Incarnation incarnation,
+                         Offset first_segment, bool is_tiered);
+
 // Returns the range of the log in `directory` if it was closed cleanly. Returns nothing if only
 // opening the log can tell, or if it is not the log `expected` (0 accepts any log).
 std::optional<metastore::OffsetRange> read_closed_range(FileSystem& fs,

@@ -11,16 +11,6 @@ namespace {
 constexpr Nanos kClosingPoll = std::chrono::milliseconds(100);
 constexpr Nanos kStragglersWait = std::chrono::milliseconds(500);
 
-// A tiered partition begins in the object store, not at its oldest file.
-metastore::OffsetRange with_remote_records(const storage::Partitions& partitions,
-                                           const TopicPartition& id, metastore::OffsetRange local) {
-  const auto records = partitions.remote_records(id);
-  if (const auto remote = records ? records->range() : std::nullopt) {
-    local.oldest = std::min(remote->start, local.watermark);
-  }
-  return local;
-}
-
 }  // namespace
 
 Result<std::string> directory_of(const storage::Partitions& partitions,
@@ -40,11 +30,19 @@ Task<Result<metastore::OffsetRange>> read_range(Env& env, storage::Partitions& p
   // A follower that has just become the owner stores its latest cursors when it is opened.
   if (!partitions.find_replica(partition.id)) {
     NARAD_CO_TRY(std::string directory, directory_of(partitions, partition));
-    auto job = [&fs = env.fs, directory, log = partition.log] {
-      return read_closed_range(fs, directory, log);
+    const auto records = partitions.remote_records(partition.id);
+    auto job = [&fs = env.fs, directory, partition,
+                remote = records ? records->range() : std::nullopt] {
+      auto range = read_closed_range(fs, directory, partition.log);
+      // A tiered partition begins in the object store, not at its oldest file.
+      if (range && remote) range->oldest = std::min(remote->start, range->watermark);
+      if (range && may_have_stragglers(fs, directory, partition.ownership.incarnation,
+                                       range->oldest, remote.has_value()))
+        range.reset();
+      return range;
     };
     const auto closed = co_await blocking(env, "fan-out: closed log", std::move(job));
-    if (closed) co_return with_remote_records(partitions, partition.id, *closed);
+    if (closed) co_return *closed;
   }
   NARAD_CO_TRY(const storage::Pin pin,
                co_await partitions.open(partition.id, partition.ownership.incarnation,

@@ -125,11 +125,9 @@ PromotionVerdict judge_promotion(const Assignment& row, const ReplicaSurvey& sur
   return verdict;
 }
 
-Offset tiered_stragglers_below(const metastore::State& state, const TopicPartition& id,
-                               const RemoteLog& remote) {
-  const metastore::TopicRow* row = state.topics.find(id.topic);
-  const bool frees = row != nullptr && row->topic.freed_after_ms();
-  return frees && state.feature_level >= kStragglersFeatureLevel ? remote.start : Offset(0);
+// The topic's settings prove nothing, because it may have freed under earlier ones.
+Offset tiered_stragglers_below(const metastore::State& state, const RemoteLog& remote) {
+  return state.feature_level >= kStragglersFeatureLevel ? remote.start : Offset(0);
 }
 
 std::string and_older_messages(Offset lost_below) {

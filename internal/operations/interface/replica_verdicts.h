@@ -62,8 +62,7 @@ PromotionVerdict judge_promotion(const Assignment& row, const ReplicaSurvey& sur
 
 // Returns the offset below which a tiered partition may have unsettled messages whose only copies
 // lie anywhere in its later objects or segments, or 0.
-Offset tiered_stragglers_below(const metastore::State& state, const TopicPartition& id,
-                               const RemoteLog& remote);
+Offset tiered_stragglers_below(const metastore::State& state, const RemoteLog& remote);
 // Returns what the record of a loss adds for such messages, or an empty string for 0.
 std::string and_older_messages(Offset lost_below);
 

@@ -45,7 +45,8 @@ Task<void> Garbage::remove_expired() {
 // While space is short, a log's start rises before the stand-ins are uploaded.
 Task<Result<Offset>> Garbage::start_without_stragglers(Place place, Offset start,
                                                        Cleaned& cleaned) {
-  if (!place.row().used) co_return start;
+  // Once tiering is turned off, no stand-in will be uploaded.
+  if (!place.row().used || !place.topic().tiered()) co_return start;
   NARAD_CO_TRY(const LocalLog local, co_await context_.logs.look(place));
   const RemoteLog& remote = place.remote();
   if (local.view->stand_ins_end <= remote.end) co_return start;

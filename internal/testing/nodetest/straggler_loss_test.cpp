@@ -1,4 +1,6 @@
 // Damage, a promotion or a restore can take the stand-in of a message. That loss is never silent.
+#include "internal/messages/fanout/files.h"
+#include "internal/messages/interface/backlogs.h"
 #include "internal/operations/interface/replicas.h"
 #include "internal/storage/partition_log/stand_in_index.h"
 #include "internal/testing/nodetest/store_safety_for_test.h"
@@ -128,6 +130,20 @@ TEST_F(LostStragglers, DamageThatAReplicaCanRepair_LosesNothing) {
   c.sim.run_for(10s);
   EXPECT_THAT(offsets(), ElementsAre(0));
   EXPECT_EQ(count_in_logs(kSkippedAsUnreadable), 0U);
+}
+
+TEST_F(LostStragglers, MarkOfAClosedLogIsMissing_TheBacklogStillCountsThem) {
+  options.serve_http = true;  // only such a node reads the files of closed partitions
+  begin_freeing(1);
+  fail_one();
+  leave_behind();
+  restart(1, true, [&] {
+    const std::string mark = seglog::log_file_name(files(1).stand_ins_end, seglog::kStandInsSuffix);
+    ASSERT_TRUE(c.machine(1).disk().remove(join_path(kFreedDirectory, mark)));
+    EXPECT_TRUE(fanout::may_have_stragglers(c.machine(1).disk(), kFreedDirectory,
+                                            parent.incarnation, files(1).oldest(), false));
+  });
+  EXPECT_EQ(backlog().messages, 1U);
 }
 
 TEST_F(LostStragglers, MarksAreMissing_TheChainStillFindsThem) {
@@ -297,9 +313,12 @@ TEST_F(TieredStraggler, ObjectWithItsStandInIsGivenUp_ThatLossIsAnnounced) {
   begin();
   ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
   upload_more();
+  metastore::TopicPatch patch;
+  patch.keep_acked = kKeepAckedForever;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
   for (const std::string& key : objects()) bucket.objects.erase(key);
   EXPECT_THAT(on(1, store().give_up(id, {}, true)).value(), SizeIs(1));
-  EXPECT_EQ(operations::tiered_stragglers_below(*broker(1).view(), id, row().remote),
+  EXPECT_EQ(operations::tiered_stragglers_below(*broker(1).view(), row().remote),
             row().remote.start);
 }
 
@@ -335,6 +354,31 @@ TEST_F(TieredStraggler, SpaceIsShort_ItsObjectStaysUntilItsStandInIsUploaded) {
   upload_more();
   EXPECT_TRUE(sim.run_until([&] { return !bucket.objects.contains(first); }, 10min));
   EXPECT_TRUE(is_uploaded());
+}
+
+TEST_F(TieredStraggler, UploadsAreTurnedOff_TheFreedObjectsGoWithoutAnUploadedStandIn) {
+  begin();
+  const std::string first = objects().front();
+  metastore::TopicPatch patch;
+  patch.local_retention_ms = 0;
+  ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
+  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
+  EXPECT_TRUE(sim.run_until([&] { return !bucket.objects.contains(first); }, 10min));
+  EXPECT_EQ(payload_at(Offset(0)), straggler);
+}
+
+TEST_F(TieredStraggler, StoreIsDownAfterAFailover_TheBacklogSaysWhatHoldsTheLog) {
+  ASSERT_NO_FATAL_FAILURE(fail_over_while_the_store_is_down());
+  produce(60);
+  const auto open = running(row().owner_node[1] - '0').node.partitions().find_open(id);
+  ASSERT_TRUE(open->delivery->adopt({Offset(0), {{Offset(1), open->log->hwm()}}}, {}));
+  sim.run_for(1min);
+  const metastore::TopicRowPtr now = broker(1).view()->topics.get("t");
+  const messages::TopicBacklog backlog =
+      on(1, running(1).node.backlogs().summarize({now})).topics.at(0);
+  EXPECT_EQ(backlog.partitions_unavailable, 1U);
+  EXPECT_GT(backlog.held.bytes, 0U);
+  EXPECT_FALSE(backlog.on_disks.empty());
 }
 
 TEST_F(TieredStraggler, StoreIsDownAfterAFailover_FreeingGoesOnOnceItIsPurged) {

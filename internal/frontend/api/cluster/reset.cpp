@@ -31,8 +31,7 @@ void write_replicas(json::Writer& w, const metastore::State& state, const Partit
 }
 
 Offset older_lost_below(const metastore::State& state, const PartitionReset& r) {
-  return r.from_store ? operations::tiered_stragglers_below(state, r.partition, r.remote)
-                      : Offset(0);
+  return r.from_store ? operations::tiered_stragglers_below(state, r.remote) : Offset(0);
 }
 
 void write_reset(json::Writer& w, const metastore::State& state, const PartitionReset& r) {

@@ -103,7 +103,7 @@ Task<Result<std::string>> run_give_up(Context& context, const http::Request& req
   const Assignment* row = view->assignment(id.topic, id.partition);
   const Offset older = row == nullptr || ranges.empty()
                            ? Offset(0)
-                           : operations::tiered_stragglers_below(*view, id, row->remote);
+                           : operations::tiered_stragglers_below(*view, row->remote);
   if (older > Offset(0)) {
     w.member("older_lost_below", older);
     call_of(request).target += operations::and_older_messages(older);

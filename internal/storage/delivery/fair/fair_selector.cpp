@@ -31,10 +31,12 @@ FairSelector::FairSelector(DeliveryState& state)
 void FairSelector::set_rules(const FairRules& rules) {
   state_.follow_changes();
   if (rules.fair != rules_.fair) forget_log();
-  rules_ = rules;
-  first_bucket_ = inherited_at_ && rules.interval > Nanos(0)
-                      ? KeyBucket::emptied(*inherited_at_, rules.interval)
-                      : KeyBucket();
+  const Nanos before = std::exchange(rules_, rules).interval;
+  if (inherited_at_ && before == Nanos(0) && rules.interval > Nanos(0)) {
+    first_bucket_ = KeyBucket::emptied(*inherited_at_, rules.interval);
+  } else if (before != rules.interval) {
+    first_bucket_.adapt(state_.now(), before, rules.interval);
+  }
   if (keys_) {
     keys_->advance(state_.now());
     keys_->set_rules(rules, first_bucket_);
@@ -113,8 +115,8 @@ LeaseCaps FairSelector::plain_caps() const {
   return caps;
 }
 
-bool FairSelector::has_room_for(const FairTable::Choice& choice) const {
-  return room() > kept_leases(state_.caps.in_flight_max) || choice.rank.leases < room();
+bool FairSelector::has_room_for(std::uint64_t leases) const {
+  return room() > kept_leases(state_.caps.in_flight_max) || leases < room();
 }
 
 LogBounds FairSelector::scanned_bounds() const {
@@ -136,7 +138,7 @@ std::uint64_t FairSelector::ready() {
   want_keys();
   if (!keys_) return state_.table.ready(state_.now(), scanned_bounds(), plain_caps());
   if (blockage()) return best_choice() ? 1 : 0;
-  const bool fits = room() > kept_leases(state_.caps.in_flight_max) || best_choice();
+  const bool fits = has_room_for(UINT64_MAX) || best_choice();
   return std::min(room(), (fits ? keys_->ready() : 0) + (next_to_identify() ? 1 : 0));
 }
 
@@ -146,7 +148,7 @@ bool FairSelector::goes_by_offset() const {
 
 std::optional<FairTable::Choice> FairSelector::lowest_choice() {
   const auto lowest = keys_->lowest();
-  if (!lowest || !has_room_for(*lowest)) return std::nullopt;
+  if (!lowest || !has_room_for(lowest->rank.leases)) return std::nullopt;
   const auto blocked = blockage();
   if (!blocked) return lowest;
   LeaseTable& table = state_.table;
@@ -159,7 +161,7 @@ std::optional<FairTable::Choice> FairSelector::lowest_choice() {
 // No key has fewer leases than the leader, so the cap has room for none if it has none for that.
 std::optional<FairTable::Choice> FairSelector::leader_of(std::uint8_t priority) {
   const auto leader = keys_->leader(priority);
-  return leader && has_room_for(*leader) ? leader : std::nullopt;
+  return leader && has_room_for(leader->rank.leases) ? leader : std::nullopt;
 }
 
 std::optional<FairTable::Choice> FairSelector::best_choice() {
@@ -178,7 +180,7 @@ std::optional<FairTable::Choice> FairSelector::next_choice(const FairTerms& term
   }
   for (;;) {
     const auto due = keys_->due(priority);
-    if (!due || has_room_for(*due)) return due;
+    if (!due || has_room_for(due->rank.leases)) return due;
     keys_->pass_over(*due);
   }
 }
@@ -293,8 +295,7 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
   state_.offered -= std::min<std::uint64_t>(state_.offered, out.leases.size());
   if (!out.leases.empty()) return ReserveOutcome::leased;
   out.limits = keys_->limits();
-  if (keys_->ready() > 0 && room() <= kept_leases(state_.caps.in_flight_max) && !best_choice())
-    return ReserveOutcome::cap;
+  if (keys_->ready() > 0 && !has_room_for(UINT64_MAX) && !best_choice()) return ReserveOutcome::cap;
   return blockage().value_or(ReserveOutcome::all_reserved);
 }
 

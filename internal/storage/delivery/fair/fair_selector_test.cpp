@@ -216,6 +216,15 @@ TEST_F(FairDelivery, EachToken_WakesAPollOnTime) {
   EXPECT_EQ(second.at - began, 4s);
 }
 
+TEST_F(FairDelivery, HigherRate_AddsNothingToWhatIdleAndNewKeysHaveSaved) {
+  begin({true, 0, 500ms});
+  commit(50, "idle");
+  world.advance(5s);
+  delivery->set_fair_rules({true, 0, 25ms});
+  commit(50, "new");
+  EXPECT_EQ(offsets(100), (Offsets{0, 50, 1, 51}));
+}
+
 TEST_F(FairDelivery, NewOwner_StartsWithEmptyBuckets) {
   begin({true, 0, 100ms});
   commit(50, "a");

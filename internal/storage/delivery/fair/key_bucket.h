@@ -23,13 +23,13 @@ struct KeyBucket {
   void take(Time now, Time interval) { full_at = std::max(full_at, now) + interval; }
   void refund(Time interval) { full_at -= interval; }
   // Call when the interval has changed; 0 means no limit. The bucket keeps the tokens that it has,
-  // as far as it can hold them. A full one stays full.
+  // as far as it can hold them.
   void adapt(Time now, Time before, Time interval) {
-    if (before == Time(0) || interval == Time(0) || full_at <= now) {
+    if (before == Time(0) || interval == Time(0)) {
       full_at = Time(0);
       return;
     }
-    const Time saved = std::max(now + burst(before) + before - full_at, Time(0));
+    const Time saved = std::max(now + burst(before) + before - std::max(full_at, now), Time(0));
     const std::chrono::duration<double, std::nano> worth =
         interval * (static_cast<double>(saved.count()) / static_cast<double>(before.count()));
     const Time whole = burst(interval) + interval;

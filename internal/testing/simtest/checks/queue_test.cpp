@@ -24,7 +24,7 @@ TEST(TurnBounds, KeyOrPriorityThatIsPassedOver_IsReportedAtItsBound) {
     return passes;
   };
   EXPECT_EQ(passes_until_reported(1), 120);
-  EXPECT_EQ(passes_until_reported(5), 71);
+  EXPECT_EQ(passes_until_reported(5), 80);
 }
 
 class QueueModel : public ::testing::Test {

@@ -20,7 +20,7 @@ std::string TurnBounds::delivered(const Content& message, bool has_waited) {
     *own = {own->messages - (has_waited ? 1 : 0), -1};
   for (auto& [priority, waiter] : priorities_) {
     // Each better priority may be the leader, or have a better place.
-    if (++waiter.passed > 10 * (priority - 1 + 3) + batch_ && waiter.messages > 0)
+    if (++waiter.passed > 10 * (priority - 1 + 3 + batch_) && waiter.messages > 0)
       return cat("priority ", priority, " has waited for ", waiter.passed, " leases");
   }
   for (auto& [lane, waiter] : keys_) {
