@@ -183,7 +183,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   Task<Messages> poll_in_turn(const ConsumeRequest& request);
   // Takes their place in a fair topic. Returns false if no owner has tenants, and leases nothing.
   Task<bool> poll_by_rank(const ConsumeRequest& request, metastore::TopicRowPtr topic,
-                          delivery::Waiters::Ticket& ticket, Messages& found);
+                          delivery::Waiters::Ticket& ticket, bool first, Messages& found);
   Task<void> probe_owners(const ConsumeRequest& request, std::vector<std::string> owners);
   Task<void> fill_up(const ConsumeRequest& request, Messages& found, bool from_here);
   // Returns no messages if the owner fails or takes longer than `wait` allows.

@@ -179,7 +179,7 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
   try {
     if (auto topic = row(request.topic, request.incarnation);
         topic && topic.value()->topic.fair_rules().fair &&
-        co_await poll_by_rank(request, std::move(topic).value(), ticket, found)) {
+        co_await poll_by_rank(request, std::move(topic).value(), ticket, first, found)) {
       // An offer may be out of date, and says nothing about errors.
       if (found.empty()) co_return co_await poll_any(request, ticket, unavailable);
       co_return found;
@@ -348,6 +348,7 @@ Task<Result<Broker::Messages>> Broker::consume_at(std::string owner, const Consu
 
 Task<void> Broker::revoke(std::string topic, Incarnation incarnation,
                           std::vector<ReceiptHandle> handles) {
+  turns_.of(*view(), incarnation).fair.on_cut(handles.size());
   revoker_.revoke(topic, incarnation, handles);
   const Deadline deadline = Deadline::after(env_, kSlowFailure);
   const auto found = row(topic, incarnation);

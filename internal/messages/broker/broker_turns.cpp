@@ -63,7 +63,7 @@ Task<void> Broker::probe_owners(const ConsumeRequest& request, std::vector<std::
 }
 
 Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicRowPtr topic,
-                                delivery::Waiters::Ticket& ticket, Messages& found) {
+                                delivery::Waiters::Ticket& ticket, bool first, Messages& found) {
   std::vector<std::string> owners = owners_elsewhere(*topic);
   std::erase_if(owners, [this](const std::string& owner) { return !answers_soon(owner); });
   if (owners.empty()) co_return false;
@@ -72,7 +72,8 @@ Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicR
     co_await local_.prepare_offers(topic, std::move(here.unprepared));
     here = local_.offers_of(*topic);
   }
-  if (auto due = turns_of(request).take_probes(owners, here.best.has_tenants, env_.clock.mono());
+  if (auto due =
+          turns_of(request).take_probes(owners, here.best.has_tenants, env_.clock.mono(), !first);
       !due.empty()) {
     co_await probe_owners(request, std::move(due));
     here = local_.offers_of(*topic);
@@ -81,8 +82,8 @@ Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicR
 
   // A source is its node's first partition. This node is the last of them.
   const auto id_of = [&topic](const std::string& node) {
-    const auto first = std::ranges::find(topic->assignments, node, &Assignment::owner_node);
-    return static_cast<std::uint32_t>(first - topic->assignments.begin());
+    const auto owned = std::ranges::find(topic->assignments, node, &Assignment::owner_node);
+    return static_cast<std::uint32_t>(owned - topic->assignments.begin());
   };
   std::vector<FairTurns::Source> sources;
   for (const std::string& owner : owners)

@@ -1,6 +1,7 @@
 #include "internal/messages/broker/fair_turns.h"
 
 #include <algorithm>
+#include <ranges>
 #include <tuple>
 #include <utility>
 
@@ -115,7 +116,10 @@ std::optional<FairTurns::Turn> FairTurns::apply_rule(std::span<const Source> sou
   const FairTerms terms{std::min(worst, {priority, UINT32_MAX}), FairTerms::Turn::leader,
                         overtakes};
   if (!turn) turn = leader_turn(sources, {terms, request.max, max});
-  if (turn && overtakes) lines_[priority].granted -= turn->max;
+  if (!turn) return turn;
+  if (overtakes) lines_[priority].granted -= turn->max;
+  ++among_priorities_.leases;  // concurrent requests must not wait for the response
+  if (request.room == request.max) in_batch_ = 0;
   return turn;
 }
 
@@ -134,7 +138,9 @@ FairTurns::Share FairTurns::choose_priority(const FairOffer& all, std::uint8_t l
   bool is_contested = false;
   for (unsigned priority = kFirstPriority; priority <= kLastPriority; ++priority) {
     const bool contests = priority > leader && all.lines[priority].waits();
-    if (!contests) lines_[priority].granted = 0;
+    Line& line = lines_[priority];
+    if (!contests) line.granted = std::min(line.granted, priority > leader ? 1U : 0U);
+    line.is_pending = line.is_pending || contests;
     is_contested = is_contested || contests;
   }
   // A worker may run its batch in sequence, so one slow job in each batch would stop them all. The
@@ -147,7 +153,8 @@ FairTurns::Share FairTurns::choose_priority(const FairOffer& all, std::uint8_t l
       grant_spare_turn(all, leader);
   }
   for (std::uint8_t priority = leader; priority <= kLastPriority; ++priority) {
-    if (lines_[priority].granted > 0) return {priority, std::min(lines_[priority].granted, room)};
+    if (lines_[priority].granted > 0 && all.lines[priority].waits())
+      return {priority, std::min(lines_[priority].granted, room)};
   }
   return {leader, is_contested ? std::max(among_priorities_.for_leader(room, least), 1U) : room};
 }
@@ -158,11 +165,8 @@ void FairTurns::grant_spare_turn(const FairOffer& all, std::uint8_t leader) {
   Line* winner = nullptr;
   for (unsigned priority = leader + 1U; priority <= kLastPriority; ++priority) {
     Line& line = lines_[priority];
-    if (!all.lines[priority].waits()) {
-      // With a debt, it would begin its long wait again whenever its offer lapses for a moment.
-      if (all.lines[priority].debt == 0) line.last = spare_turns_;
-      continue;
-    }
+    if (!all.lines[priority].waits() && !line.is_pending) line.last = spare_turns_;
+    if (!all.lines[priority].waits() && (!line.is_pending || line.granted > 0)) continue;
     const std::uint64_t debt = std::uint64_t{all.lines[priority].debt} + line.granted;
     const std::uint64_t due = due_turn(line.last, debt - std::min(debt, free), ++place);
     if (due >= earliest) continue;
@@ -243,9 +247,28 @@ void FairTurns::on_leased(const Turn& turn, std::uint32_t leases) {
   Line& line = lines_[turn.terms.worst.priority];
   line.among_keys.leases += leases;
   if (turn.terms.turn < FairTerms::Turn::leader) return;
-  among_priorities_.leases += leases;
-  if (turn.terms.overtakes) line.granted += turn.max - leases;
-  if (leases > 0) line.last = spare_turns_;
+  among_priorities_.leases += std::int64_t{leases} - 1;
+  in_batch_ += leases;
+  // A source that refuses costs one turn, so that it is not asked for ever.
+  const std::uint32_t used = std::clamp(leases, turn.terms.is_spare() ? 0U : 1U, turn.max);
+  if (turn.terms.overtakes) line.granted += turn.max - used;
+  if (leases == 0) return;
+  line.last = spare_turns_;
+  line.is_pending = false;
+  line.at_end += leases;
+  for (Line& each : lines_.each) each.at_end = turn.terms.overtakes ? each.at_end : 0;
+}
+
+// The spare turns are the last of a batch, so they would be lost each time.
+void FairTurns::on_cut(std::size_t leases) {
+  auto left =
+      static_cast<std::uint32_t>(std::min<std::size_t>(leases, std::exchange(in_batch_, 0)));
+  among_priorities_.leases -= left;
+  for (Line& line : lines_.each | std::views::reverse) {
+    const std::uint32_t lost = std::min(left, std::exchange(line.at_end, 0));
+    line.granted += lost;
+    left -= lost;
+  }
 }
 
 }  // namespace narad::broker

@@ -48,6 +48,8 @@ class FairTurns {
   std::optional<Turn> choose(std::span<const Source> sources, const Request& request);
   // Call after each turn. A spare turn may lease nothing although its source has messages.
   void on_leased(const Turn& turn, std::uint32_t leases);
+  // Call if the last leases of the latest batch have reached no consumer.
+  void on_cut(std::size_t leases);
 
  private:
   // Makes each tenth lease a spare turn.
@@ -62,6 +64,9 @@ class FairTurns {
   struct Line {
     std::uint64_t last = 0;     // the spare turn in which the priority was last served
     std::uint32_t granted = 0;  // the spare turns that it has won, and has yet to use
+    std::uint32_t at_end = 0;   // its leases at the end of the latest batch
+    // It was seen waiting since it was last served. A limit may hide it at each spare turn.
+    bool is_pending = false;
     SpareCount among_keys;
     std::uint64_t round = 0;  // how far the rotation of those turns has come
   };
@@ -89,6 +94,7 @@ class FairTurns {
   std::uint64_t turns_ = 0;
   SpareCount among_priorities_;
   std::uint64_t spare_turns_ = 0;  // of those
+  std::uint32_t in_batch_ = 0;     // the leases of the latest one that they have counted
   ByPriority<Line> lines_;
 };
 

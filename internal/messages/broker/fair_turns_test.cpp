@@ -135,8 +135,7 @@ TEST(FairTurns, PriorityThatBeginsToWait_HasSavedNoTurnsForItsDebt) {
   sources.push_back(fair_source(1, {5, 0}));
   sources[1].offer.lines[5].debt = 1;  // through another node
   int passed = 0;
-  for (; turns.choose(sources, {}).value().id == 0; ++passed)
-    turns.on_leased({0, {{1, 0}, FairTerms::Turn::leader}, 1, 0, true}, 1);
+  while (turns.choose(sources, {}).value().id == 0) ++passed;
   EXPECT_EQ(passed, 79);
 }
 
@@ -145,15 +144,45 @@ TEST(FairTurns, BatchesCutToOneMessage_StillHaveEveryTenthSpare) {
             "000000000100000000010000000001");
 }
 
-TEST(FairTurns, SpareTurn_GoesToOneOfTheConcurrentRequestsAndOutlastsARefusal) {
+TEST(FairTurns, ConcurrentRequests_HaveEveryTenthSpareBeforeAnyResponse) {
   const std::vector sources{fair_source(0, {1, 0}), fair_source(1, {5, 0})};
   FairTurns turns;
-  turns.on_leased(turns.choose(sources, {}).value(), kSpareEvery - 1);
-  const FairTurns::Turn spare = turns.choose(sources, {}).value();
-  EXPECT_TRUE(spare.terms.overtakes);
-  EXPECT_FALSE(turns.choose(sources, {}).value().terms.overtakes);
-  turns.on_leased(spare, 0);
-  EXPECT_TRUE(turns.choose(sources, {}).value().terms.overtakes);
+  std::string ids;
+  for (int n = 0; n < 20; ++n) ids += std::to_string(turns.choose(sources, {}).value().id);
+  EXPECT_EQ(ids, "00000000010000000001");
+}
+
+TEST(FairTurns, PriorityThatALimitHidesAtEachSpareTurn_TakesItsTurnWhenItIsOffered) {
+  const std::vector sources{fair_source(0, {1, 0}), fair_source(1, {5, 0})};
+  FairTurns turns;
+  int served = 0;
+  for (int n = 0; n < 200; ++n) {
+    const auto offered = std::span(sources).first(n % 10 == 3 ? 2 : 1);
+    const FairTurns::Turn turn = turns.choose(offered, {}).value();
+    turns.on_leased(turn, 1);
+    served += turn.terms.overtakes ? 1 : 0;
+  }
+  EXPECT_GE(served, 9);
+}
+
+TEST(FairTurns, ResponsesThatDropTheEndsOfTheirBatches_StillHaveEveryTenthSpare) {
+  const std::vector sources{fair_source(0, {1, 0}), fair_source(1, {5, 0})};
+  for (const std::uint32_t sent : {1U, 3U, 9U}) {
+    FairTurns turns;
+    std::string delivered;
+    while (delivered.size() < 900) {
+      std::string batch;
+      for (std::uint32_t room = 10; room > 0;) {
+        const FairTurns::Turn turn = turns.choose(sources, {{}, 10, room}).value();
+        turns.on_leased(turn, turn.max);
+        batch.append(turn.max, static_cast<char>('0' + turn.id));
+        room -= turn.max;
+      }
+      turns.on_cut(10 - sent);
+      delivered += batch.substr(0, sent);
+    }
+    EXPECT_NEAR(static_cast<double>(std::ranges::count(delivered, '1')), 90, 3) << sent;
+  }
 }
 
 TEST(FairTurns, RefusalOfAWorsePriority_LeavesTheSourceItsBetterOnes) {

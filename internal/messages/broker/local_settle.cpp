@@ -268,6 +268,10 @@ Task<Result<void>> LocalBroker::commit_ended_leases(TopicPartition id) {
 Task<std::vector<Result<void>>> LocalBroker::revoke(wire::RevokeCall call) {
   std::erase_if(call.calls, [](std::uint64_t id) { return id <= delivery::kUnnamedCall; });
   std::ranges::sort(call.calls);
+  for (auto& [partition, turns] : rotations_.of(*metastore_.view(), call.incarnation).fair) {
+    if (!partition || std::ranges::count(call.partitions, *partition) > 0)
+      turns.on_cut(call.handles.size());
+  }
   for (const std::uint64_t id : call.calls) revoked_calls_.add(id, env_.clock.mono());
   ConcurrentTasks tasks(env_);
   std::vector<ConcurrentTasks::Slot<Result<void>>> slots;

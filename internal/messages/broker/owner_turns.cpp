@@ -81,15 +81,17 @@ void OwnerTurns::on_answer(const std::string& node, const Answer& answer, Time n
 }
 
 std::vector<std::string> OwnerTurns::take_probes(const std::vector<std::string>& owners,
-                                                 bool has_tenants_here, Time now) {
-  // Without tenants, the answers to ordinary turns keep the offers current.
+                                                 bool has_tenants_here, Time now, bool has_waited) {
   const bool has_tenants = has_tenants_here || knows_tenants(owners);
   std::vector<std::string> due;
   for (const std::string& node : owners) {
     Owner& owner = owners_[node];
     // Probes take at most a fifth of a consumer's time, also over a slow link.
     const Time pause = std::max(kProbeEvery, 5 * owner.round_trip);
-    if (owner.offered_at && !has_tenants) continue;
+    // Without tenants, the answers to ordinary turns keep the offers current while consumers work.
+    if (owner.offered_at && !has_tenants && !owner.is_outdated &&
+        (has_waited || now - *owner.offered_at < 2 * kAskEvery))
+      continue;
     if (const Time age = now - owner.offered_at.value_or(now - pause); age >= pause) {
       owner.is_outdated = age >= kOutdatedPauses * pause;
       owner.offered_at = now;

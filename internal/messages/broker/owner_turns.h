@@ -65,8 +65,9 @@ class OwnerTurns {
   void on_answer(const std::string& owner, const Answer& answer, Time now, UnixMillis wall);
 
   // Returns those of the owners whose offers are unknown or too old, and notes that they are asked.
+  // `has_waited`: the consume has found nothing before, so the owners announce their messages.
   std::vector<std::string> take_probes(const std::vector<std::string>& owners,
-                                       bool has_tenants_here, Time now);
+                                       bool has_tenants_here, Time now, bool has_waited = false);
   void on_probed(const std::string& owner, const Answer& answer, Time now);
   bool knows_tenants(const std::vector<std::string>& owners) const;
   FairTurns::Source source_of(const std::string& owner, std::uint32_t id) const;

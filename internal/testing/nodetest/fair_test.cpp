@@ -146,6 +146,14 @@ TEST_P(FairRule, WokenPolls_ChooseTheBestPriorityOfAllOwners) {
   EXPECT_GE(std::ranges::count(served, '1'), 10) << served;
 }
 
+TEST_F(FairTopic, FirstBatchAfterAPause_FindsTheFirstKeysOfAnotherOwner) {
+  begin_fair(3);
+  ASSERT_TRUE(take(parent, 1).empty());
+  for (std::uint32_t p = 0; p < 3; ++p)
+    publish(50, is_here(p) ? "" : "u", p, is_here(p) ? MessageAttributes() : priority(1));
+  EXPECT_EQ(keys_of(take(parent, 9)), std::string(9, 'u'));
+}
+
 TEST_F(FairTopic, LowerRate_AppliesWithoutAConsume) {
   begin_fair(1);
   set(parent, &Patch::max_rate_per_key, kRateUnit / 10);

@@ -67,8 +67,8 @@ constexpr std::uint64_t due_turn(std::uint64_t last, std::uint64_t debt, std::ui
   return last + place * root * root * root;
 }
 
-// Returns the part of a partition's leases that goes only to keys with fewer leases than are left.
-constexpr std::uint64_t kept_leases(std::uint64_t limit) { return limit / 10; }
+// Returns how many leases one key may hold in a partition with that limit.
+constexpr std::uint64_t share_of_one_key(std::uint64_t limit) { return limit - limit / 10; }
 
 template <class T>
 struct ByPriority {

@@ -53,7 +53,7 @@ void FairSelector::forget_log() {
 void FairSelector::start_table() {
   keys_ = std::make_unique<FairTable>(state_.table, rules_, first_bucket_);
   keys_->advance(state_.now());
-  keys_->keep_order(state_.caps.in_flight_max == 1);
+  keys_->set_partition_limit(state_.caps.in_flight_max);
   state_.table.report_to(&state_.table_changes);
   KeyScan plain(std::min(state_.table.frontier(), scanned_));
   plain.extend_to(scanned_, Tenant());
@@ -92,7 +92,7 @@ void FairSelector::catch_up() {
   state_.follow_changes();
   if (keys_) {
     keys_->advance(now);
-    keys_->keep_order(state_.caps.in_flight_max == 1);
+    keys_->set_partition_limit(state_.caps.in_flight_max);
     if (keys_->has_tenants()) {
       plain_leases_ = 0;
     } else if (state_.table.frontier() >= scanned_ ||
@@ -111,12 +111,8 @@ std::uint64_t FairSelector::room() const {
 
 LeaseCaps FairSelector::plain_caps() const {
   LeaseCaps caps = state_.caps;
-  caps.in_flight_max -= kept_leases(caps.in_flight_max);
+  caps.in_flight_max = share_of_one_key(caps.in_flight_max);
   return caps;
-}
-
-bool FairSelector::has_room_for(std::uint64_t leases) const {
-  return room() > kept_leases(state_.caps.in_flight_max) || leases < room();
 }
 
 LogBounds FairSelector::scanned_bounds() const {
@@ -137,9 +133,8 @@ std::uint64_t FairSelector::ready() {
   if (!rules_.fair) return by_offset_.ready();
   want_keys();
   if (!keys_) return state_.table.ready(state_.now(), scanned_bounds(), plain_caps());
-  if (blockage()) return best_choice() ? 1 : 0;
-  const bool fits = has_room_for(UINT64_MAX) || best_choice();
-  return std::min(room(), (fits ? keys_->ready() : 0) + (next_to_identify() ? 1 : 0));
+  if (blockage()) return best_choice() ? std::min<std::uint64_t>(room(), 1) : 0;
+  return std::min(room(), keys_->ready() + (next_to_identify() ? 1 : 0));
 }
 
 bool FairSelector::goes_by_offset() const {
@@ -148,9 +143,8 @@ bool FairSelector::goes_by_offset() const {
 
 std::optional<FairTable::Choice> FairSelector::lowest_choice() {
   const auto lowest = keys_->lowest();
-  if (!lowest || !has_room_for(lowest->rank.leases)) return std::nullopt;
   const auto blocked = blockage();
-  if (!blocked) return lowest;
+  if (!lowest || !blocked) return lowest;
   LeaseTable& table = state_.table;
   const bool passes =
       lowest->offset == table.frontier() || table.came_back(lowest->offset) ||
@@ -158,31 +152,20 @@ std::optional<FairTable::Choice> FairSelector::lowest_choice() {
   return passes ? lowest : std::nullopt;
 }
 
-// No key has fewer leases than the leader, so the cap has room for none if it has none for that.
-std::optional<FairTable::Choice> FairSelector::leader_of(std::uint8_t priority) {
-  const auto leader = keys_->leader(priority);
-  return leader && has_room_for(leader->rank.leases) ? leader : std::nullopt;
-}
-
 std::optional<FairTable::Choice> FairSelector::best_choice() {
   if (goes_by_offset()) return lowest_choice();
   std::optional<FairTable::Choice> best;
   for (std::uint8_t priority = kFirstPriority; !best && priority <= kLastPriority; ++priority)
-    best = leader_of(priority);
+    best = keys_->leader(priority);
   return best;
 }
 
 std::optional<FairTable::Choice> FairSelector::next_choice(const FairTerms& terms) {
   const std::uint8_t priority = terms.worst.priority;
-  if (terms.turn != FairTerms::Turn::spare || goes_by_offset()) {
-    const auto leader = terms.overtakes && !goes_by_offset() ? leader_of(priority) : best_choice();
-    return leader && leader->rank <= terms.worst ? leader : std::nullopt;
-  }
-  for (;;) {
-    const auto due = keys_->due(priority);
-    if (!due || has_room_for(due->rank.leases)) return due;
-    keys_->pass_over(*due);
-  }
+  const bool by_offset = goes_by_offset();
+  if (terms.turn == FairTerms::Turn::spare && !by_offset) return keys_->due(priority);
+  const auto leader = terms.overtakes && !by_offset ? keys_->leader(priority) : best_choice();
+  return leader && leader->rank <= terms.worst ? leader : std::nullopt;
 }
 
 Result<void> FairSelector::check_fetched() {
@@ -223,9 +206,9 @@ FairOffer FairSelector::offer() {
   const bool by_offset = goes_by_offset();
   const auto lowest = by_offset ? lowest_choice() : std::nullopt;
   for (std::uint8_t priority = kFirstPriority; priority <= kLastPriority; ++priority) {
-    const auto leader = by_offset ? lowest : leader_of(priority);
+    const auto leader = by_offset ? lowest : keys_->leader(priority);
     offer.lines[priority] = keys_->line(priority);
-    if (leader && leader->rank.priority == priority) {
+    if (leader && leader->rank.priority == priority && room() > 0) {
       set_leader(leader->rank, leader->served_at);
     } else {
       offer.lines[priority].keys = 0;
@@ -295,7 +278,6 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
   state_.offered -= std::min<std::uint64_t>(state_.offered, out.leases.size());
   if (!out.leases.empty()) return ReserveOutcome::leased;
   out.limits = keys_->limits();
-  if (keys_->ready() > 0 && !has_room_for(UINT64_MAX) && !best_choice()) return ReserveOutcome::cap;
   return blockage().value_or(ReserveOutcome::all_reserved);
 }
 

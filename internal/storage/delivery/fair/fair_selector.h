@@ -46,11 +46,8 @@ class FairSelector final : public Selector {
   bool goes_by_offset() const;
   // Returns the caps for the records of one key.
   LeaseCaps plain_caps() const;
-  // Whether the partition's cap leaves a lease for a key that has so many.
-  bool has_room_for(std::uint64_t leases) const;
   // Returns the next record by offset, if goes_by_offset().
   std::optional<FairTable::Choice> lowest_choice();
-  std::optional<FairTable::Choice> leader_of(std::uint8_t priority);
   std::optional<FairTable::Choice> best_choice();
   std::optional<FairTable::Choice> next_choice(const FairTerms& terms);
   ReserveOutcome select_plain(const ConsumeOptions& options, Selection& out);

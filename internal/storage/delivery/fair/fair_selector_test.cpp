@@ -115,9 +115,7 @@ TEST_F(FairDelivery, OneKey_LeavesATenthOfTheLeasesToLaterOnes) {
     start(poll);
     commit(20, "second");
     EXPECT_TRUE(poll.found);
-    EXPECT_EQ(take(200).size(), 4U) << "half of what was left";
-    for (int n = 0; n < 6; ++n) commit(2, cat(n));
-    EXPECT_EQ(take(200).size(), 5U);
+    EXPECT_EQ(take(200).size(), 9U);
     ASSERT_TRUE(delivery->purge(data.bounds.hwm));
     ASSERT_TRUE(close());
   }
@@ -130,14 +128,28 @@ TEST_F(FairDelivery, LimitBelowTen_KeepsNoLeaseBack) {
   EXPECT_EQ(take(20).size(), 9U);
 }
 
-TEST_F(FairDelivery, KeyWithoutRoomUnderTheLimit_BlocksNoSpareTurn) {
+TEST_F(FairDelivery, AckOfAKeyThatHoldsItsShare_WakesOnePoll) {
   options.caps.in_flight_max = 100;
   begin();
   commit(200, "flood");
-  ASSERT_EQ(take(200).size(), 90U);
-  commit(1, "later");
+  const std::vector<Lease> held = take(200);
+  Poll first, second;
+  start(first);
+  start(second);
+  ack(held.at(0));
+  EXPECT_EQ(delivery->waiters()->size(), 1u);
+  world.advance(10s);
+}
+
+TEST_F(FairDelivery, KeyWithAFailedJob_GetsTheLastLeaseOfThePartitionInASpareTurn) {
+  options.caps.in_flight_max = 20;
+  begin();
+  commit(2, "failed");
+  (void)one();
+  for (int n = 0; n < 30; ++n) commit(1, cat(n));
+  ASSERT_EQ(take(18).size(), 18U);
   options.fair = {{kDefaultPriority, 0}, FairTerms::Turn::spare};
-  EXPECT_EQ(offsets(1), Offsets{200});
+  EXPECT_EQ(offsets(1), Offsets{1});
 }
 
 TEST_F(FairDelivery, BatchesCutByBytes_RetriesAndNewRecordsTakeTurns) {

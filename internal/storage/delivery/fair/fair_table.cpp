@@ -8,6 +8,7 @@ namespace narad::delivery {
 namespace {
 
 constexpr auto kLeaseLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_in_flight);
+constexpr auto kShareLimit = static_cast<DeliveryLimits>(DeliveryLimit::in_flight);
 constexpr auto kRateLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_rate);
 
 // Moves a value from the position `old` of an index to `now`.
@@ -62,8 +63,9 @@ void FairTable::enqueue(Tenant tenant, OffsetRun run) {
   lane.queue.push(run);
   queue_bytes_ += lane.queue.heap_bytes();
   if (!keeps_place) return refresh(key);
-  key.ready += run.count();
-  ready_ += run.count();
+  const std::uint64_t more = std::min(run.count(), left_of_share(key) - key.ready);
+  key.ready += more;
+  ready_ += more;
 }
 
 void FairTable::dequeue_below(Lane& lane, Offset end) {
@@ -292,6 +294,8 @@ std::uint64_t FairTable::room_of(const Key& key, DeliveryLimits& limits) const {
   for (const Lane& lane : key.lanes) room += lane.size();
   if (room == 0 || key.parked || (key.hash == Tenant::kUnread && holds_back_unread())) return 0;
   if (keeps_order_ && key.retrying > 0) return 0;
+  room = std::min(room, left_of_share(key));
+  if (room == 0) limits |= kShareLimit;
   if (!is_limited(key)) return room;
   if (const std::uint64_t most = rules_.in_flight_max; most != 0) {
     room = std::min(room, most - std::min<std::uint64_t>(most, key.in_flight));
@@ -324,9 +328,12 @@ void FairTable::refresh(Key& key) {
   const std::uint64_t room = room_of(key, limits);
   ready_ += room - std::exchange(key.ready, room);
   const DeliveryLimits before = std::exchange(key.limits, limits);
-  keys_at_lease_limit_ +=
-      std::uint64_t{(limits & kLeaseLimit) != 0} - ((before & kLeaseLimit) != 0);
-  keys_at_rate_limit_ += std::uint64_t{(limits & kRateLimit) != 0} - ((before & kRateLimit) != 0);
+  const auto change_of = [&](DeliveryLimits limit) {
+    return std::uint64_t{(limits & limit) != 0} - std::uint64_t{(before & limit) != 0};
+  };
+  keys_at_lease_limit_ += change_of(kLeaseLimit);
+  keys_at_rate_limit_ += change_of(kRateLimit);
+  keys_at_share_ += change_of(kShareLimit);
 
   std::optional<Offset> unseen;
   for (Lane& lane : key.lanes) {
@@ -383,8 +390,9 @@ void FairTable::set_rules(FairRules rules, KeyBucket bucket) {
   refresh_all();
 }
 
-void FairTable::keep_order(bool keeps) {
-  if (std::exchange(keeps_order_, keeps) != keeps) refresh_all();
+void FairTable::set_partition_limit(std::uint64_t limit) {
+  keeps_order_ = limit == 1;
+  if (std::exchange(share_, share_of_one_key(limit)) != share_of_one_key(limit)) refresh_all();
 }
 
 void FairTable::park(std::uint64_t hash, bool parked) {
@@ -438,12 +446,6 @@ std::optional<FairTable::Choice> FairTable::due(std::uint8_t priority) {
     if (!resolve_fronts(key)) return choose(key, lane_of(key, priority));
   }
   return std::nullopt;
-}
-
-void FairTable::pass_over(const Choice& choice) {
-  Key& key = keys_.at(choice.tenant.key);
-  lane_of(key, choice.tenant.priority).last = lines_[choice.tenant.priority].spare_turns;
-  refresh(key);
 }
 
 FairOffer::Line FairTable::line(std::uint8_t priority) const {
@@ -503,7 +505,8 @@ void FairTable::lease(const Choice& choice, Overtaken overtaken, Nanos expiry,
 }
 
 DeliveryLimits FairTable::limits() const {
-  return (keys_at_lease_limit_ > 0 ? kLeaseLimit : 0) | (keys_at_rate_limit_ > 0 ? kRateLimit : 0);
+  return (keys_at_lease_limit_ > 0 ? kLeaseLimit : 0) | (keys_at_rate_limit_ > 0 ? kRateLimit : 0) |
+         (keys_at_share_ > 0 ? kShareLimit : 0);
 }
 
 bool FairTable::is_at_lease_limit(std::uint64_t key) const {

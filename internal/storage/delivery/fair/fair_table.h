@@ -38,8 +38,9 @@ class FairTable {
   // Returns when advance() should be called, because a key gets a token.
   std::optional<Nanos> next_timer() const;
   void set_rules(FairRules rules, KeyBucket bucket);
-  // While this is set, a key's next record waits until those that came back are settled.
-  void keep_order(bool keeps);
+  // No key takes more than its share of the partition's limit on leases. With a limit of 1, a key's
+  // next record waits until those that came back are settled.
+  void set_partition_limit(std::uint64_t limit);
   // While this is set, a record that begins to wait counts as unread, unless its key is known
   // anyway.
   void save_memory(bool saves) { saves_memory_ = saves; }
@@ -68,8 +69,6 @@ class FairTable {
   void count_spare_turn(std::uint8_t priority) { ++lines_[priority].spare_turns; }
   // Returns the next record of the key that is due earliest in that priority, if it is due now.
   std::optional<Choice> due(std::uint8_t priority);
-  // Makes the lane of a result of due() wait as if it had been served.
-  void pass_over(const Choice& choice);
   // Returns the record with the lowest offset among those that the limits allow.
   std::optional<Choice> lowest();
   // Which leaders a lease overtakes. It is a debt of its key or its priority while it runs.
@@ -197,6 +196,9 @@ class FairTable {
   }
   // Whether a record must be identified before it is leased.
   bool holds_back_unread() const { return rules_.has_limits() || keeps_order_; }
+  std::uint64_t left_of_share(const Key& key) const {
+    return share_ - std::min<std::uint64_t>(share_, key.in_flight);
+  }
   void enqueue(Tenant tenant, OffsetRun run);
   void dequeue_below(Lane& lane, Offset end);
   // Tracks a record that is neither queued nor tracked, unless it is settled. These three leave
@@ -228,6 +230,7 @@ class FairTable {
   LeaseTable& table_;
   FairRules rules_;
   KeyBucket first_bucket_;
+  std::uint64_t share_ = UINT64_MAX;  // of the partition's leases, for one key
   Nanos now_{0};
   Offset end_{0};  // of the records that were added
 
@@ -248,7 +251,7 @@ class FairTable {
   std::uint64_t identified_leases_ = 0;
   std::uint64_t dormant_keys_ = 0;
   std::uint64_t tracked_with_priority_ = 0;  // other than the default
-  std::uint64_t keys_at_lease_limit_ = 0, keys_at_rate_limit_ = 0;
+  std::uint64_t keys_at_lease_limit_ = 0, keys_at_rate_limit_ = 0, keys_at_share_ = 0;
   std::uint64_t queue_bytes_ = 0;
   std::uint64_t returns_ = 0;
   std::uint64_t debts_ = 0;  // the leases that are one of either kind

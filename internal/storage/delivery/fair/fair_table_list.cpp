@@ -47,6 +47,7 @@ FairTable::Listing FairTable::list(std::size_t most, KeyOrder order) const {
   std::vector<Entry> busiest;  // a heap, with the least busy on top
   for (const auto& [hash, key] : keys_) {
     KeyLoad load{{}, 0, key.in_flight, key.delayed, key.limits};
+    load.limits &= ~static_cast<DeliveryLimits>(DeliveryLimit::in_flight);  // no limit of the key
     for (const Lane& lane : key.lanes) load.waiting += lane.size();
     if (hash == Tenant::kUnread) out.unread = load.waiting + load.in_flight + load.delayed;
     if (hash == Tenant::kUnread || is_idle(load)) continue;

@@ -207,9 +207,9 @@ std::vector<Job*> Queue::deliverable() {
     if (key == busy.end()) return false;
     if (settings_.ordered)
       return key->second.leases > 0 || job->rank == 0 || key->second.first_rank <= job->rank;
-    // The last tenth of a fair partition's leases is kept for keys that have few.
-    const std::int64_t left = settings_.in_flight_max - leases;
-    if (settings_.fair && left <= settings_.in_flight_max / 10 && key->second.leases >= left)
+    // One key leaves a tenth of a fair partition's leases to the others.
+    if (settings_.fair &&
+        key->second.leases >= settings_.in_flight_max - settings_.in_flight_max / 10)
       return true;
     return settings_.key_in_flight_max > 0 && key->second.leases >= settings_.key_in_flight_max;
   });
