@@ -53,7 +53,7 @@ class LostStragglers : public Stragglers {
     EXPECT_TRUE(is_first(salvaged.at(0))) << "the straggler comes first";
   }
   // Only n3 is left, which has the first segment and no more. Returns the base of that.
-  Offset leave_third_node_without_the_stand_in(const std::function<void()>& before_freeing) {
+  Offset leave_third_node_without_the_stand_in(const std::function<void()>& before_backlog) {
     begin_freeing(3, 3'600'000);
     replicate();
     set(parent, &metastore::TopicPatch::min_in_sync, 1U);
@@ -62,8 +62,8 @@ class LostStragglers : public Stragglers {
     c.machine(3).kill(sim::Machine::Kill::power_cut);
     wait_until([&] { return row(parent).in_sync.size() == 2; });
     finish_jobs(3);
+    before_backlog();
     fill(3);  // this backlog comes before the stand-in
-    before_freeing();
     set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
     c.sim.run_for(5min);
     const Offset freed = files(2).oldest();
@@ -195,10 +195,10 @@ TEST_F(LostStragglers, ReplicaHasFreedTheOriginalAndLacksTheStandIn_ItsPromotion
 }
 
 TEST_F(LostStragglers, ReturningFollowerStillHasTheOriginal_ItsLogIsQuarantined) {
-  // Its log reaches beyond the first segment of the promoted replica.
+  // Its log ends within the first segment of the promoted replica.
   leave_third_node_without_the_stand_in([&] {
     c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "/orders/");
-    fill(1);
+    produce(1);
     wait_until([&] { return row(parent).in_sync.size() == 1; });
   });
   promote_third_node();
