@@ -121,8 +121,8 @@ Task<Result<void>> Owner::wait_until_shared() {
   while (!stopped_ && core_.refusal().empty() && !log_->accepts_commits())
     co_await progress_.wait();
   if (log_->accepts_commits() || core_.refuses_only_records()) co_return ok();
-  co_return Error(Errc::unavailable, cat("partition ", to_string(id_), " takes no commits: ",
-                                         stopped_ ? "it is closing" : core_.refusal()));
+  co_return Error(refusal_code(), cat("partition ", to_string(id_), " takes no commits: ",
+                                      stopped_ ? "it is closing" : core_.refusal()));
 }
 
 void Owner::view_changed() {
