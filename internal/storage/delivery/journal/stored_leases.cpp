@@ -63,7 +63,9 @@ void StoredLeases::resume(const LeaseState& stored) {
     const Nanos expiry = state_.now() + rest->left;
     const Lease resumed{lease.offset, LeaseNonce(lease.nonce), lease.deliveries};
     const HolderNumber holder = table_.holders().intern(state_.now(), lease.holder.who);
-    if (!table_.resume(resumed, expiry, {lease.call, true, rest->doubtful, lease.excused, holder}))
+    // The first version of the journal does not say whether an attempt was repeated.
+    const std::uint64_t call = lease.attempt != 0 && !stored.extended ? kIrrevocable : lease.call;
+    if (!table_.resume(resumed, expiry, {call, true, rest->doubtful, lease.excused, holder}))
       continue;
     table_.set_uncounted(lease.offset, lease.uncounted);
     on_resumed(lease);

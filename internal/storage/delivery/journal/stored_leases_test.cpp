@@ -173,6 +173,16 @@ TEST_F(LastingLeases, RepeatedAttempt_IsNotRevokedWithItsFirstCall) {
   EXPECT_EQ(ack(held), SettleStatus::done);
 }
 
+TEST_F(LastingLeases, AttemptOfALocalConsumeThatWasNotRepeated_IsRevokedByTheNextOwner) {
+  config.ordered = true;
+  begin(1);
+  options.attempt.id = 7;
+  const Lease held = one();
+  crash();
+  delivery->revoke({{}, {held}});
+  EXPECT_EQ(counts(), (Numbers{1, 0}));
+}
+
 TEST_F(LastingLeases, Release_CountsAsAReceiveAcrossARestart) {
   begin(1);
   delivery->settle_many(SettleMode::release, {one()}, 0s);

@@ -36,8 +36,6 @@ void CommittedLeases::on_resumed(const StoredLease& lease) {
   keys_.lock(lease.offset, lease.key);
   attempts_.add(lease.attempt, {lease.offset, LeaseNonce(lease.nonce), lease.deliveries},
                 Attempts::Stage::repeated);
-  // The first version of the journal does not say whether the attempt was repeated.
-  if (lease.attempt != 0 && lease.call == kUnnamedCall) table_.forbid_revoking(lease.offset);
 }
 
 void CommittedLeases::complete(StoredLease& lease) const {
