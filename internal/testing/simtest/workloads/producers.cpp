@@ -167,10 +167,10 @@ Task<bool> Family::send(std::vector<Content> contents, bool through_sqs) {
                           cluster_.member(reply.via).in_rotation &&
                           !cluster_.member(reply.via).leaves && !cluster_.all_disks_stay_full;
   // Each change of the owner adds to a log, and makes the age of its segments uncertain.
-  const bool has_moves =
-      choices_.contains("do:move") || std::ranges::any_of(cluster_.plan.faults, [](const auto& line) {
-        return line.kind == "join" || line.kind == "leave";
-      });
+  const bool has_moves = choices_.contains("do:move") ||
+                         std::ranges::any_of(cluster_.plan.faults, [](const auto& line) {
+                           return line.kind == "join" || line.kind == "leave";
+                         });
   const bool is_certain = cluster_.judge.incidents.size() < 3 && !has_moves &&
                           !cluster_.judge.has_failure_in({Time(0), now()}) &&
                           reply.span.from - top().settings().window > cluster_.healthy_since();
