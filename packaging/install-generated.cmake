@@ -17,7 +17,7 @@ macro(install_as source destination)
   file(INSTALL DESTINATION "${_directory}" TYPE FILE RENAME "${_name}" FILES "${source}")
 endmacro()
 
-# ---- the unit
+# ---- the units
 file(REAL_PATH "${prefix}" bindir)
 string(APPEND bindir /bin)
 set(unit_directory "${prefix}/lib/systemd/system")
@@ -26,8 +26,10 @@ if(NARAD_FORMAT STREQUAL "TGZ")
 elseif(NARAD_FORMAT STREQUAL "DEB")
   set(unit_directory /lib/systemd/system) # where Debian 12 keeps units
 endif()
-configure_file("${here}/systemd/narad.service.in" "${work}/narad.service" @ONLY)
-install_as("${work}/narad.service" "${unit_directory}/narad.service")
+foreach(unit narad.service narad-work@.service)
+  configure_file("${here}/systemd/${unit}.in" "${work}/${unit}" @ONLY)
+  install_as("${work}/${unit}" "${unit_directory}/${unit}")
+endforeach()
 
 # ---- the configuration: only a system-wide installation writes to /etc, and it replaces nothing there
 macro(install_configuration source destination)

@@ -5,7 +5,7 @@ narad_directory(
     internal/offline/repair internal/offline/quorum_recovery internal/operations/findings
     internal/operations/monitor internal/frontend/responses internal/node cmd/narad/loadgen
   EXT asio openssl
-  TEST_DEPS internal/core/metrics internal/frontend/api
+  TEST_DEPS pkg/sim internal/core/metrics internal/frontend/api
   EXCLUDE main.cpp
   ALONE cmd_version.cpp)
 set_source_files_properties(cmd_version.cpp PROPERTIES COMPILE_DEFINITIONS NARAD_VERSION="${NARAD_VERSION}")

@@ -10,6 +10,7 @@
 #include "cmd/narad/parsing/commands.h"
 #include "cmd/narad/serve/commands.h"
 #include "cmd/narad/topics/commands.h"
+#include "cmd/narad/work/commands.h"
 
 namespace narad::cli {
 namespace {
@@ -29,10 +30,10 @@ CommandSpec make_root() {
           "  narad sub orders\n\n"
           "The words create, list, describe and delete work in place of add, ls, info and rm."};
   root.children = {
-      serve_command(), config_group(),   server_group(),  topic_group(),     pub_command(),
-      sub_command(),   replay_command(), bench_command(), user_group(),      ctx_group(),
-      cluster_group(), fsck_group(),     recover_group(), version_command(), completion_command(),
-      help_command(),  man_command(),
+      serve_command(),      config_group(),  server_group(),   topic_group(),   pub_command(),
+      sub_command(),        work_command(),  replay_command(), bench_command(), user_group(),
+      ctx_group(),          cluster_group(), fsck_group(),     recover_group(), version_command(),
+      completion_command(), help_command(),  man_command(),
   };
   return root;
 }

@@ -4,7 +4,7 @@
 #include <chrono>
 #include <utility>
 
-#include "pkg/base/shorten.h"
+#include "pkg/base/mend.h"
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
 #include "pkg/http/query.h"
@@ -564,10 +564,8 @@ Task<Result<void>> Client::nack_with(std::string topic, std::string handle,
                                      client::SettleOptions options) {
   std::string query = "&extend=0";
   if (options.delay) query += cat("&delay=", options.delay->count(), "ns");
-  // The server keeps less, and a long URL could make the nack fail.
-  constexpr std::size_t kReasonBytesMax = 1024;
   if (!options.reason.empty())
-    query += cat("&reason=", encode_component(shortened(options.reason, kReasonBytesMax, "")));
+    query += cat("&reason=", encode_component(mended(options.reason, client::kReasonBytesMax)));
   return settle_one(std::move(topic), std::move(handle), std::move(query));
 }
 
@@ -617,7 +615,7 @@ Task<Result<std::vector<client::AckResult>>> Client::settle(std::string topic, c
   if (options.visibility != Nanos(0)) w.member("visibility", cat(options.visibility.count(), "ns"));
   if (options.late) w.member("late", true);
   if (options.delay) w.member("delay", cat(options.delay->count(), "ns"));
-  if (!options.reason.empty()) w.member("reason", options.reason);
+  if (!options.reason.empty()) w.member("reason", mended(options.reason, client::kReasonBytesMax));
   http::ClientRequest request =
       request_of(Method::post, topic_target(topic, "/ack:batch"), w.end_object().take(), {});
   http::ClientResponse head;
@@ -740,6 +738,18 @@ Task<Result<client::Purged>> Client::purge(std::string topic, client::PurgeOptio
     target += cat(options.dry_run || options.partial ? '&' : '?', "forget_ids=true");
   NARAD_CO_TRY(auto answer, co_await call(kOk, Method::post, std::move(target)));
   co_return client::decode_purged(std::move(answer.body));
+}
+
+Task<Result<client::Purged>> Client::discard(std::string topic, client::DiscardOptions options) {
+  std::string target = topic_target(topic, cat("/discard?dry_run=", options.dry_run ? '1' : '0',
+                                               client::filter_query(options.filter)));
+  if (!options.state.empty()) target += cat("&state=", encode_component(options.state));
+  if (options.partition) target += cat("&partition=", *options.partition);
+  http::ClientRequest request = request_of(Method::post, std::move(target), {}, {});
+  const Nanos timeout = options_.timeout + std::chrono::hours(1);
+  auto answer = co_await exchange(std::move(request), timeout, kOk);
+  if (!answer) co_return explain_missing_route(answer.error());
+  co_return client::decode_purged(std::move(answer.value().body));
 }
 
 Task<Result<client::Redrive>> Client::start_redrive(std::string topic,

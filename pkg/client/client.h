@@ -1,7 +1,7 @@
 #pragma once
 // narad::Client is a typed client for the broker's HTTP API. The command line is built on it.
 //
-//   Client client(env, {.server = url, .user = "svc", .password = "..."});
+//   Client client(env, "http://127.0.0.1:7942", "svc", password);
 //   NARAD_CO_TRY(co_await client.produce("orders", payload));
 //   NARAD_CO_TRY(auto messages, co_await client.consume("orders", {.max = 100, .wait = 10s}));
 //   for (auto& m : messages) { work(m); co_await client.ack("orders", m.receipt_handle); }
@@ -110,8 +110,8 @@ struct SettleOptions {
   // For an ack or an extend: succeed after the lease has ended, if the message is not settled. An
   // extend also needs that nobody else holds it.
   bool late = false;
-  // For a reject or a nack: UTF-8 of at most 256 bytes, which the dead letter keeps. A server
-  // before release 0.14.0 refuses it in a batch of nacks.
+  // For a reject or a nack: any text. The dead letter keeps its beginning and its end, up to
+  // kReasonBytesMax. A server before release 0.14.0 refuses it in a batch of nacks.
   std::string reason{};
   // For an extend: receives the Unix time at which the leases end at the earliest, or 0 if the
   // server does not say. May be null.
@@ -220,8 +220,7 @@ class Client {
   Task<Result<void>> nack(std::string topic, std::string handle);
   // Like the call above, but `delay` replaces the topic's backoff. An older server ignores it.
   Task<Result<void>> nack(std::string topic, std::string handle, Nanos delay);
-  // The same with a `reason` or a `delay`. The server cuts a long reason, and an older one ignores
-  // it.
+  // The same with a `reason` or a `delay`. An older server ignores the reason.
   Task<Result<void>> nack_with(std::string topic, std::string handle,
                                client::SettleOptions options);
   // Like ack() and extend() above, with options.
@@ -273,6 +272,9 @@ class Client {
   // Settles every message that the topic has accepted. Returns unavailable if a node that may hold
   // some is down, unless the purge is partial or a dry run.
   Task<Result<client::Purged>> purge(std::string topic, client::PurgeOptions options = {});
+  // Settles the messages that meet the conditions, which may take up to an hour. It is safe to
+  // repeat, and needs feature level 14. Check that the result is complete().
+  Task<Result<client::Purged>> discard(std::string topic, client::DiscardOptions options);
   // Makes the cluster move the ready messages of a dead-letter topic, and returns at once. Returns
   // conflict while another redrive of the topic runs.
   Task<Result<client::Redrive>> start_redrive(std::string topic,

@@ -190,6 +190,14 @@ struct PurgeOptions {
   bool forget_ids = false;  // empty the deduplication window too; needs feature level 13
 };
 
+struct DiscardOptions {
+  MessageFilter filter{};  // must not be empty
+  std::string state{};     // as in Peeked; empty: any
+  std::optional<PartitionId> partition{};
+  bool dry_run = false;  // only count
+};
+
+// The result of a purge or a discard.
 struct Purged {
   std::uint64_t messages = 0;
   std::vector<std::string> obstacles{};  // the nodes and partitions that may still hold messages

@@ -273,6 +273,7 @@ inline constexpr std::size_t kBatchBytesMax = std::size_t{16} << 20;
 inline constexpr std::size_t kMessageBytesMax = std::size_t{1} << 20;
 inline constexpr std::size_t kAckHandlesMax = 1'000;
 inline constexpr std::size_t kConsumeMax = 1'000;
+inline constexpr std::size_t kReasonBytesMax = 256;
 
 // A nack counts as a failed delivery, and a release does not. A reject sends the message to the
 // dead-letter topic at once.

@@ -1,26 +1,16 @@
 #include "cmd/narad/common/fallback.h"
 
+#include "cmd/narad/common/server_client.h"
 #include "cmd/narad/common/session.h"
 #include "pkg/base/text.h"
-#include "pkg/client/server_url.h"
-#include "pkg/env/real/tls.h"
 
 namespace narad::cli {
 
 Task<Result<void>> ask_readiness(Env& env, Connection server, std::function<void(void*)> prepare) {
-  NARAD_CO_TRY(const auto url, client::parse_server_url(server.server));
-  client::ClientOptions options;
-  options.timeout = std::chrono::seconds(3);
-  options.tls = url.tls;
-  std::unique_ptr<TlsNet> tls;
-  if (url.tls) {
-    NARAD_CO_TRY(const auto context, TlsContext::trust({url.endpoint.host, server.ca_file}));
-    if (prepare) prepare(context->native());
-    tls = std::make_unique<TlsNet>(env.net, env.executor, context);
-  }
-  Env secured = tls ? with_net(env, *tls) : env;
-  Client client(secured, server.server, "", "", options);
-  NARAD_CO_TRY(co_await client.call(client::kOk, http::Method::get, "/readyz"));
+  server.user.clear();
+  const client::ClientOptions options{.timeout = std::chrono::seconds(3)};
+  NARAD_CO_TRY(const auto opened, ServerClient::open(env, server, options, prepare));
+  NARAD_CO_TRY(co_await opened->client().call(client::kOk, http::Method::get, "/readyz"));
   co_return ok();
 }
 

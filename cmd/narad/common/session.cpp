@@ -9,11 +9,11 @@
 #include "cmd/narad/common/outline.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/readable.h"
+#include "cmd/narad/common/server_client.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
 #include "pkg/env/real/runtime.h"
-#include "pkg/env/real/tls.h"
 #include "pkg/json/text.h"
 
 namespace narad::cli {
@@ -137,27 +137,19 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   if (const Nanos timeout = args.duration("timeout"); timeout > Nanos(0)) {
     client_options.timeout = std::min(timeout, kTimeoutMax);
   }
-  std::unique_ptr<TlsNet> tls;
-  // A malformed URL is not reported here: every client call returns that error.
   const auto url = client::parse_server_url(connection.server);
   if (url && !url.value().tls && !args.text("cafile").empty()) {
     const Error error(Errc::invalid_argument, cat("--cafile needs an https:// server, but ",
                                                   connection.server, " does not use TLS"));
     return report(terminal, error, args.command().exit_style);
   }
-  if (url && url.value().tls) {
-    auto context = TlsContext::trust({url.value().endpoint.host, connection.ca_file});
-    if (!context) return report(terminal, context.error(), args.command().exit_style);
-    tls = std::make_unique<TlsNet>(runtime.env().net, runtime.env().executor, context.value());
-    client_options.tls = true;
-  }
+  const auto opened = ServerClient::open(runtime.env(), connection, client_options);
+  if (!opened) return report(terminal, opened.error(), args.command().exit_style);
   if (const std::string warning = plaintext_login_warning(connection); !warning.empty()) {
     complain(terminal, warning);
   }
-  Env env = tls ? with_net(runtime.env(), *tls) : runtime.env();
-  Client client(env, connection.server, connection.user, connection.password, client_options);
-  return runtime.run(
-      run_body(Session{args, terminal, runtime.env(), client, connection}, body, connection));
+  const Session session{args, terminal, runtime.env(), opened.value()->client(), connection};
+  return runtime.run(run_body(session, body, connection));
 }
 
 void print_json(Terminal& terminal, std::string_view body) {

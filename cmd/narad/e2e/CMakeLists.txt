@@ -3,5 +3,5 @@ narad_directory(DEPS pkg/base EXT json gtest TEST_DEPS pkg/env/real pkg/http int
     pkg/objstore
   TEST_EXT openssl sqlite3
   TEST_TIMEOUT 600 TEST_LABELS e2e EXTRA_TESTS MovesMatrix.TheChosen* DelayChild.ParentWithAFullWindow*
-    *Minio* Intermediate/StoredRelease.*
+    *Minio* ClientsPage.*ThreeLanguages* Intermediate/StoredRelease.*
   LONG_TESTS Upgrade.*)

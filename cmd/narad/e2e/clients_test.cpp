@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <csignal>
+#include <cstdlib>
 
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
@@ -18,13 +19,31 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 TEST(ClientsPage, EveryCommand_Works) {
-  const Ran ran = run_on_manual_cluster("docs/clients.md");
+  PageOptions options;
+  options.sections = {"Python", "One request for each batch", "The command line"};
+  const Ran ran = run_on_manual_cluster("docs/clients.md", options);
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;
-  for (const char* expected : {"charged 25 for order 2", "charged 40 for order 3",
-                               "delivery 3 failed", R"("payload":{"order": 4})",
-                               R"("payload":{"order":7})", "shipped {\"order\":8}\nacked 1\n"}) {
+  for (const char* expected :
+       {"charged 25 for order 2", "charged 40 for order 3", "delivery 3 failed",
+        R"("payload":{"order": 4})", R"("detail":"KeyError)", R"("payload":{"order":7})",
+        "shipped {\"order\":8}\nacked 1\n"}) {
     EXPECT_THAT(ran.out, HasSubstr(expected));
   }
+}
+
+TEST(ClientsPage, ProducersAndApplicationsInThreeLanguages_Work) {
+  PageOptions options;
+  options.sections = {"An application for `narad work`", "In Python", "In JavaScript", "In Go"};
+  // Node.js and Go may be installed anywhere.
+  options.env = {{"PATH", std::getenv("PATH")},
+                 {"GOCACHE", build_directory() + "/go-cache"},
+                 {"GOTOOLCHAIN", "local"},
+                 {"CGO_ENABLED", "0"}};
+  options.setup = "trap 'go vet send.go && go vet app.go && echo vetted; kill -9 $(jobs -p)' EXIT";
+  const Ran ran = run_on_manual_cluster("docs/clients.md", options);
+  for (const char* expected : {"Python has sent invoice 1", "JavaScript has sent invoice 2",
+                               "Go has sent invoice 3", "vetted"})
+    EXPECT_THAT(ran.out, HasSubstr(expected)) << ran.err;
 }
 
 // Runs shell commands against a broker with the given http.contract.

@@ -25,6 +25,7 @@ TEST(FailuresPage, EveryCommand_Works) {
   EXPECT_THAT(ran.out, ContainsRegex("1 +mails +max_deliveries .* bad address"));
   EXPECT_THAT(ran.out, HasSubstr("would move 2 messages from mails-dead"));
   EXPECT_THAT(ran.out, HasSubstr("moved 2 messages from mails-dead"));
+  EXPECT_THAT(ran.out, HasSubstr("discarded 1 message from mails-dead"));
 }
 
 }  // namespace

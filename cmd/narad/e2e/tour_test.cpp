@@ -8,7 +8,6 @@
 namespace narad::e2e {
 namespace {
 
-using ::testing::ContainsRegex;
 using ::testing::HasSubstr;
 using ::testing::Not;
 
@@ -17,7 +16,7 @@ TEST(GettingStarted, EveryCommandOfTheTour_Works) {
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr(R"("replication_factor": 3)"));
   for (int task = 1; task <= 8; ++task) {
-    EXPECT_THAT(ran.out, ContainsRegex(cat("working on [^\n]*\"payload\":.\"task\":", task)));
+    EXPECT_THAT(ran.out, HasSubstr(cat(R"(working on {"task":)", task)));
   }
   EXPECT_THAT(ran.out, HasSubstr("missing_replicas"));
   EXPECT_THAT(ran.out, HasSubstr("n4 exited with status 77"));

@@ -306,6 +306,10 @@ std::string Arguments::value(std::string_view name) const {
   return at == values_.end() ? std::string(spec(name).default_value) : at->second.back();
 }
 
+void Arguments::assume(std::string_view flag, std::string value) {
+  values_.try_emplace(std::string(spec(flag).name), std::vector<std::string>{std::move(value)});
+}
+
 bool Arguments::given(std::string_view flag) const { return values_.contains(flag); }
 bool Arguments::flag(std::string_view name) const { return value(name) == "true"; }
 std::int64_t Arguments::integer(std::string_view name) const {

@@ -30,6 +30,9 @@ class Arguments {
   std::chrono::nanoseconds duration(std::string_view name) const;
   std::vector<std::string> list(std::string_view name) const;
 
+  // Makes the flag count as given with this value, unless it was given.
+  void assume(std::string_view flag, std::string value);
+
  private:
   friend class Parser;
   CommandPath path_;

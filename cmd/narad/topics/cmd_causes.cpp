@@ -99,11 +99,12 @@ CommandSpec topic_causes_command() {
           .summary = "Count the dead letters of a topic by source and cause",
           .details =
               "A cause is a source, a reason, and the text that a consumer gave with its reject or "
-              "its last nack. Texts that differ only in words with four or more digits count as "
-              "one, and show * for those. Error codes stay apart.\n\n"
+              "its last nack. Texts that differ only in numbers, ids, addresses, paths or quoted "
+              "values count as one, and show * for those. Error codes stay apart.\n\n"
               "  narad topic causes orders-dlq\n"
               "  narad topic peek orders-dlq --cause $cause\n"
-              "  narad topic redrive orders-dlq --cause $cause\n\n"
+              "  narad topic redrive orders-dlq --cause $cause\n"
+              "  narad topic discard orders-dlq --cause $cause\n\n"
               "The exit status is 1 if a partition cannot be read. The others are still counted.",
           .flags = with_filter_flags(
               {{"limit", 0, FlagKind::integer, "20", "N", "list at most N causes (0 = all)"},

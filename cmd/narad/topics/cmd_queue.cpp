@@ -1,4 +1,4 @@
-// `narad topic peek` and `narad topic purge`.
+// `narad topic peek`, `purge` and `discard`.
 #include <algorithm>
 #include <map>
 
@@ -8,6 +8,7 @@
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/filter_flags.h"
 #include "cmd/narad/topics/queue_view.h"
+#include "internal/core/model/queues/queue.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/json/writer.h"
@@ -144,20 +145,27 @@ int report_purge(Session& s, const client::Purged& purged, std::string_view text
   return purged.complete() ? 0 : 1;
 }
 
+// The question goes to standard output, unless that is for JSON.
+bool user_agrees(Session& s, std::string_view question) {
+  (s.args.text("output") == "json" ? print_err : print_out)(s.terminal, cat(question, " [y/N] "));
+  const std::string answer = s.terminal.read_line();
+  return answer == "y" || answer == "Y" || answer == "yes";
+}
+
+std::string amount_text(const Session& s, const client::Purged& found) {
+  return cat(found.complete() ? "" : "at least ", counted(found.messages, "message"), " from ",
+             s.args.operand(0));
+}
+
 Task<Result<int>> purge_topic(Session& s) {
   const std::string& name = s.args.operand(0);
   const bool dry_run = s.args.flag("dry-run");
   if (dry_run || !(s.args.flag("yes") || s.args.flag("force"))) {
     NARAD_CO_TRY(const client::Purged found, co_await request_purge(s, {.dry_run = true}));
-    const std::string what = cat(found.complete() ? "" : "at least ",
-                                 counted(found.messages, "message"), " from ", name);
-    if (dry_run) {
-      co_return report_purge(s, found, cat("would purge ", what, "\n"));
-    }
-    (s.args.text("output") == "json" ? print_err : print_out)(
-        s.terminal, cat("purge ", what, ", and any that arrive before you answer? [y/N] "));
-    const std::string answer = s.terminal.read_line();
-    if (answer != "y" && answer != "Y" && answer != "yes") co_return refuse("aborted");
+    const std::string what = amount_text(s, found);
+    if (dry_run) co_return report_purge(s, found, cat("would purge ", what, "\n"));
+    if (!user_agrees(s, cat("purge ", what, ", and any that arrive before you answer?")))
+      co_return refuse("aborted");
   }
   const client::PurgeOptions options{.partial = s.args.flag("partial"),
                                      .forget_ids = s.args.flag("forget-ids")};
@@ -167,6 +175,50 @@ Task<Result<int>> purge_topic(Session& s) {
                              purged.complete() ? "" : "; the purge is incomplete", "\n"));
 }
 
+// Sends the request, and prints the obstacles.
+Task<Result<client::Purged>> request_discard(Session& s, client::DiscardOptions options) {
+  const auto request = [&] { return s.client.discard(s.args.operand(0), options); };
+  auto discarded = co_await despite_rate_limit<client::Purged>(s, request);
+  if (discarded) {
+    for (const std::string& obstacle : discarded.value().obstacles)
+      complain(s.terminal, printable(obstacle, false));
+  } else if (!options.dry_run && discarded.error().code() == Errc::unknown_outcome) {
+    co_return discarded.error().with_text(
+        cat(discarded.error().text(), "; some messages may have been discarded"));
+  }
+  co_return discarded;
+}
+
+Task<Result<int>> discard_messages(Session& s) {
+  client::DiscardOptions options{.state = s.args.text("state"), .dry_run = true};
+  if (s.args.given("state") && std::ranges::none_of(kMessageStates, [&](MessageState state) {
+        return options.state == to_string(state);
+      }))
+    co_return refuse("--state must be ready, leased, delayed or exhausted");
+  NARAD_CO_TRY(options.filter, read_filter_flags(s.args));
+  if (options.filter.empty()) {
+    co_return refuse(
+        "give --key, --source, --reason, --contains or --cause; to settle every message, use narad "
+        "topic purge");
+  }
+  if (s.args.given("partition"))
+    options.partition = PartitionId(static_cast<std::uint32_t>(s.args.integer("partition")));
+  if (s.args.flag("dry-run") || !s.args.flag("yes")) {
+    NARAD_CO_TRY(const client::Purged found, co_await request_discard(s, options));
+    const std::string what = amount_text(s, found);
+    if (s.args.flag("dry-run")) co_return report_purge(s, found, cat("would discard ", what, "\n"));
+    if (!user_agrees(s, cat("discard ", what, ", and any that match before you answer?")))
+      co_return refuse("aborted");
+  }
+  options.dry_run = false;
+  NARAD_CO_TRY(const client::Purged done, co_await request_discard(s, options));
+  co_return report_purge(
+      s, done,
+      cat("discarded ", amount_text(s, done),
+          done.complete() ? "" : "; others may be left, so repeat the command later", "\n"));
+}
+
+int topic_discard(const Arguments& a, Terminal& t) { return run_session(a, t, discard_messages); }
 int topic_peek(const Arguments& a, Terminal& t) { return run_session(a, t, peek_topic); }
 int topic_purge(const Arguments& a, Terminal& t) { return run_session(a, t, purge_topic); }
 
@@ -209,7 +261,7 @@ CommandSpec topic_purge_command() {
           .operands = "NAME",
           .operands_min = 1,
           .operands_max = 1,
-          .summary = "Discard the unacked messages of a topic",
+          .summary = "Settle all unacked messages of a topic",
           .details =
               "Settles every message that the topic has accepted, including leased and delayed "
               "ones, so that no consumer gets it. The command shows the count and asks first. The "
@@ -228,6 +280,33 @@ CommandSpec topic_purge_command() {
                kTextOutput},
           .connects = true,
           .run = topic_purge};
+}
+
+CommandSpec topic_discard_command() {
+  using enum FlagKind;
+  // --state is no choice, because the parser takes an empty choice for an absent one.
+  return {.name = "discard",
+          .operands = "NAME",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Settle the unacked messages that meet some conditions",
+          .details =
+              "Settles the messages that narad topic peek lists with the same conditions, so that "
+              "no consumer gets them. Give at least one of --key, --source, --reason, --contains "
+              "and --cause. The command shows the count and asks first.\n\n"
+              "  narad topic discard orders-dlq --reason 'no such customer'\n\n"
+              "It needs the rights of a purge, and feature level 14. If a node is down, it settles "
+              "what it can reach, names the rest, and exits 1. It is safe to repeat.",
+          .flags =
+              with_filter_flags({{"partition", 0, integer, "0", "N",
+                                  "only this partition (default: all)", 0, kPartitionMax},
+                                 {"state", 0, text, "", "STATE",
+                                  "only the messages that are ready, leased, delayed or exhausted"},
+                                 {"dry-run", 0, boolean, "false", "", "only count the messages"},
+                                 kYes,
+                                 kTextOutput}),
+          .connects = true,
+          .run = topic_discard};
 }
 
 }  // namespace narad::cli

@@ -7,6 +7,7 @@
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/topics/commands.h"
 #include "cmd/narad/topics/fanout_notes.h"
+#include "cmd/narad/topics/job_queue.h"
 #include "cmd/narad/topics/loss_questions.h"
 #include "cmd/narad/topics/queue_view.h"
 #include "cmd/narad/topics/replication_notes.h"
@@ -80,18 +81,22 @@ void print_topic_warnings(Session& s, std::string topic_json) {
   if (topic) s.terminal.err(topic_warnings(topic.value()));
 }
 
-Task<Result<int>> handle_refused_creation(Session& s, Error refusal) {
-  if (refusal.code() != Errc::conflict || !s.args.flag("if-not-exists")) co_return refusal;
-  // Other conflicts leave no such topic.
-  const auto existing = co_await s.client.topic_json(s.args.operand(0));
-  if (!existing) co_return existing.error().code() == Errc::not_found ? refusal : existing.error();
-  print_data(s, existing.value());
+Task<Result<int>> print_existing_topic(Session& s) {
+  NARAD_CO_TRY(const std::string existing, co_await s.client.topic_json(s.args.operand(0)));
+  print_data(s, existing);
   complain(s.terminal,
            cat("notice: topic ", s.args.operand(0), " exists; its settings are unchanged"));
   co_return 0;
 }
 
-Task<Result<int>> add_topic(Session& s) {
+Task<Result<int>> handle_refused_creation(Session& s, Error refusal) {
+  if (refusal.code() != Errc::conflict || !s.args.flag("if-not-exists")) co_return refusal;
+  // Other conflicts leave no such topic.
+  const Result<int> printed = co_await print_existing_topic(s);
+  co_return !printed && printed.error().code() == Errc::not_found ? refusal : printed;
+}
+
+Task<Result<int>> create_topic(Session& s) {
   NARAD_CO_TRY(check_delay_flag(s.args));
   NARAD_CO_TRY(check_setting_flags(s.args));
   NARAD_CO_TRY(const std::string schema, read_schema(s));
@@ -112,6 +117,11 @@ Task<Result<int>> add_topic(Session& s) {
     if (s.args.given("from")) co_return refuse("--from needs --parent");
     if (s.args.flag("replica")) co_return refuse("--replica needs --parent");
   }
+  if (s.args.flag("jobs")) {
+    NARAD_CO_TRY(const bool is_complete, co_await is_job_queue_complete(s));
+    if (is_complete) co_return co_await print_existing_topic(s);
+    NARAD_CO_TRY(co_await add_dead_letter_topic(s));
+  }
   std::string body = w.take();
   std::string target = cat("/v1/topics", s.args.flag("strict-schema") ? kStrictSchemaQuery : "");
   auto created = co_await s.client.call(client::kCreated, Method::post, std::move(target),
@@ -126,6 +136,15 @@ Task<Result<int>> add_topic(Session& s) {
     s.terminal.err(late_replica_note(std::move(answer.body)));
   }
   co_return co_await confirm_strict_schema(s);
+}
+
+Task<Result<int>> add_topic(Session& s) {
+  if (!s.args.flag("jobs")) co_return co_await create_topic(s);
+  NARAD_CO_TRY(const Arguments args, with_job_settings(s.args));
+  Session for_jobs{args, s.terminal, s.env, s.client, s.login};
+  NARAD_CO_TRY(const int status, co_await create_topic(for_jobs));
+  print_err(s.terminal, co_await job_queue_note(for_jobs));
+  co_return status;
 }
 
 std::string role_text(const client::TopicInfo& t, bool for_terminal) {
@@ -405,6 +424,13 @@ CommandSpec topic_add_command() {
       .details =
           "Prints the new topic. Settings that you omit take the server's defaults.\n\n"
           "  narad topic add orders --partitions 6 --retention 7d\n\n"
+          "With --jobs, the topic is a job queue, which deletes no unfinished job. The command "
+          "creates the dead-letter topic NAME-dead first, and then NAME with 10 deliveries and a "
+          "backoff of 1s that triples up to 1h. Both get a retention of forever, and free finished "
+          "work after 1h. Other flags override these choices; --retention, --keep-acked, "
+          "--replication-factor and --min-in-sync apply to both topics. An existing dead-letter "
+          "topic keeps its settings. After an interruption, repeat the command.\n\n"
+          "  narad topic add mail --jobs\n\n"
           "In a cluster, give --replication-factor 3 so that the topic survives a lost disk. "
           "That is the default in a cluster from narad cluster init.\n\n"
           "With --deduplication-window or --ordered, the partition count is fixed.\n\n"
@@ -422,7 +448,8 @@ CommandSpec topic_add_command() {
           TopicCommand::add,
           {"partitions", 0, integer, "0", "N", "number of partitions (0 = the server's default)", 0,
            kPartitionMax},
-          {kSchema,
+          {{"jobs", 0, boolean, "false", "", "create a job queue with its dead-letter topic"},
+           kSchema,
            kStrictSchema,
            {"parent", 0, text, "", "TOPIC", "create the topic as a fan-out child of this topic"},
            kDelay,
@@ -550,6 +577,7 @@ CommandSpec topic_group() {
       topic_consumers_command(),
       topic_keys_command(),
       topic_purge_command(),
+      topic_discard_command(),
       topic_redrive_command(),
       {.name = "rm",
        .operands = "NAME",

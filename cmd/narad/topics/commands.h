@@ -15,6 +15,7 @@ CommandSpec topic_consumers_command();
 CommandSpec topic_keys_command();
 CommandSpec topic_causes_command();
 CommandSpec topic_purge_command();
+CommandSpec topic_discard_command();
 CommandSpec topic_redrive_command();
 
 }  // namespace narad::cli

@@ -1,5 +1,6 @@
 #include "cmd/narad/topics/setting_flags.h"
 
+#include <algorithm>
 #include <chrono>
 #include <string>
 
@@ -109,10 +110,12 @@ Result<void> check_setting_flags(const Arguments& args) {
   return ok();
 }
 
-void write_setting_flags(json::Writer& w, const Arguments& args, TopicCommand command) {
+void write_setting_flags(json::Writer& w, const Arguments& args, TopicCommand command,
+                         const std::vector<std::string_view>& only) {
   for (const TopicSetting& setting : metastore::topic_settings()) {
     const std::string_view flag = setting.flag.name;
     if (!has_setting_flag(command, setting.flag) || !args.given(flag)) continue;
+    if (!only.empty() && std::ranges::count(only, flag) == 0) continue;
     if (setting.kind == SettingKind::boolean) {
       if (args.flag(flag) || command != TopicCommand::add) w.member(setting.name, args.flag(flag));
     } else if (setting.kind == SettingKind::multiplier) {

@@ -1,6 +1,7 @@
 #pragma once
 // The flags of `topic add` and `topic edit` that come from metastore/topic_settings.h. Pure.
 #include <cstdint>
+#include <string_view>
 #include <vector>
 
 #include "cmd/narad/spec.h"
@@ -23,7 +24,9 @@ std::vector<FlagSpec> with_setting_flags(TopicCommand command, const FlagSpec& f
 // The server checks the durations too, but its errors suggest numbers of milliseconds, which the
 // flags do not take.
 Result<void> check_setting_flags(const Arguments& args);
-// Adds the settings that were given to an open request body.
-void write_setting_flags(json::Writer& w, const Arguments& args, TopicCommand command);
+// Adds the settings that were given to an open request body. If `only` names flags, it leaves out
+// the others.
+void write_setting_flags(json::Writer& w, const Arguments& args, TopicCommand command,
+                         const std::vector<std::string_view>& only = {});
 
 }  // namespace narad::cli

@@ -90,6 +90,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       break;
     case 16:
       round_trip(body, decode_purge);
+      round_trip(body, decode_discard);
+      round_trip(body, decode_discard_progress);
       break;
     case 12:
       round_trip(body, decode_search);

@@ -44,6 +44,17 @@ std::string take_filter_text(binary::In& in) {
   return text;
 }
 
+void put_filter(binary::Out& out, const MessageFilter& filter) {
+  for (const std::string* text : {&filter.key, &filter.source, &filter.reason, &filter.contains})
+    out.string(*text);
+  out.u64(filter.cause);
+}
+
+MessageFilter take_filter(binary::In& in) {
+  return {take_filter_text(in), take_filter_text(in), take_filter_text(in), take_filter_text(in),
+          in.u64()};
+}
+
 void put_cause(binary::Out& out, std::uint64_t id, Incarnation source, const Cause& cause) {
   out.u64(id);
   out.u64(source.value());
@@ -77,11 +88,9 @@ std::string encode(const PeekCall& call) {
   out.u8(call.range.state ? 1 : 0);
   if (call.range.state) out.u8(static_cast<std::uint8_t>(*call.range.state));
   if (!call.range.is_search()) return out.take();
-  const MessageFilter& filter = call.range.filter;
-  for (const std::string* text : {&filter.key, &filter.source, &filter.reason, &filter.contains})
-    out.string(*text);
-  out.u64(filter.cause);
+  put_filter(out, call.range.filter);
   out.u8(call.range.counts ? 1 : 0);
+  if (call.range.counts && call.range.grouping == Grouping::values) out.u8(1);
   return out.take();
 }
 
@@ -93,9 +102,9 @@ Result<PeekCall> decode_peek(std::string_view body) {
   call.range.bytes_max = in.number();
   if (in.flag()) call.range.state = take_message_state(in);
   if (in.has_trailer()) {
-    call.range.filter = {take_filter_text(in), take_filter_text(in), take_filter_text(in),
-                         take_filter_text(in), in.u64()};
+    call.range.filter = take_filter(in);
     call.range.counts = in.flag();
+    if (call.range.counts && in.has_trailer() && in.flag()) call.range.grouping = Grouping::values;
   }
   if (call.range.records_max > kPeekRecordsMax || call.range.bytes_max > PeekRange().bytes_max) {
     in.fail();
@@ -193,6 +202,48 @@ Result<PurgeCall> decode_purge(std::string_view body) {
   call.forgets_ids = in.has_trailer() && in.flag();
   NARAD_TRY(in.finish());
   return call;
+}
+
+std::string encode(const DiscardCall& call) {
+  binary::Out out = begin_partition_call(call);
+  out.number(call.ownership.value());
+  put_filter(out, call.filter);
+  out.u8(call.state ? 1 : 0);
+  if (call.state) out.u8(static_cast<std::uint8_t>(*call.state));
+  out.u8(call.dry_run ? 1 : 0);
+  out.number(call.from.value());
+  out.u8(call.end ? 1 : 0);
+  if (call.end) out.number(call.end->value());
+  return out.take();
+}
+
+Result<DiscardCall> decode_discard(std::string_view body) {
+  binary::In in("discard", body);
+  auto call = take_partition_call<DiscardCall>(in);
+  call.ownership = RaftIndex(in.number());
+  call.filter = take_filter(in);
+  if (call.filter.empty()) in.fail();
+  if (in.flag()) call.state = take_message_state(in);
+  call.dry_run = in.flag();
+  call.from = Offset(in.number());
+  if (in.flag()) call.end = Offset(in.number());
+  NARAD_TRY(in.finish());
+  return call;
+}
+
+std::string encode(const DiscardProgress& progress) {
+  binary::Out out;
+  out.number(progress.records);
+  out.number(progress.next.value());
+  out.number(progress.end.value());
+  return out.take();
+}
+
+Result<DiscardProgress> decode_discard_progress(std::string_view body) {
+  binary::In in("progress of a discard", body);
+  const DiscardProgress progress{in.number(), Offset(in.number()), Offset(in.number())};
+  NARAD_TRY(in.finish());
+  return progress;
 }
 
 std::string encode(const SearchCall& call) {

@@ -51,6 +51,28 @@ struct PurgeCall {
 std::string encode(const PurgeCall& call);
 Result<PurgeCall> decode_purge(std::string_view body);
 
+// Level 14. Settles the records of one page of a search. As in a purge, a call without `end`
+// changes nothing, and no call reaches the records from `end` on. The filter is never empty.
+struct DiscardCall {
+  TopicPartition partition;
+  Incarnation incarnation{0};
+  RaftIndex ownership{0};  // Assignment::owned_by_move when `end` was read
+  MessageFilter filter = {};
+  std::optional<MessageState> state = {};
+  bool dry_run = false;
+  Offset from{0};
+  std::optional<Offset> end = {};
+};
+struct DiscardProgress {
+  std::uint64_t records = 0;  // that this call has settled, or would have
+  Offset next{0};             // the discard is complete once this has reached `end`
+  Offset end{0};              // that of the call, or else the high watermark
+};
+std::string encode(const DiscardCall& call);
+Result<DiscardCall> decode_discard(std::string_view body);
+std::string encode(const DiscardProgress& progress);
+Result<DiscardProgress> decode_discard_progress(std::string_view body);
+
 // These three need feature level 12.
 //
 // The answer is a PeekPage. It covers every record that was committed before the call.

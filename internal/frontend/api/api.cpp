@@ -255,6 +255,7 @@ Task<http::Response> Api::handle(http::Request&& request) {
     if (!call->ignored_parameters.empty()) {
       response.headers.add(kIgnoredParametersHeader, call->ignored_parameters);
     }
+    if (!call->notice.empty()) response.headers.add("X-Narad-Notice", call->notice);
   }
   const Nanos now = context_->env.clock.mono();
   if (route != nullptr && call->caller != nullptr) {

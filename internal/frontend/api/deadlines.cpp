@@ -29,7 +29,8 @@ http::Admit with_deadlines(http::Admit inner, Nanos usual, Nanos max_consume_wai
       admission.deadline.response = late_ack_response;
     } else if (route.ends_with("/consume")) {
       admission.deadline.after += wait;
-    } else if (route.starts_with("POST /v1/cluster/") || route.ends_with("/purge")) {
+    } else if (route.starts_with("POST /v1/cluster/") || route.ends_with("/purge") ||
+               route.ends_with("/discard")) {
       admission.deadline.after += std::chrono::hours(1);
     }
     return admission;

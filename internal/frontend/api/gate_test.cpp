@@ -268,6 +268,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        {"consumer"}},
       {"GET /v1/topics/{topic}/consumers", "/v1/topics/orders/consumers", "", {"owner"}},
       {"POST /v1/topics/{topic}/purge", "/v1/topics/orders/purge", "", {"owner"}},
+      {"POST /v1/topics/{topic}/discard", "/v1/topics/orders/discard?key=k", "", {"owner"}},
       {"POST /v1/topics/{topic}/redrives", "/v1/topics/orders/redrives", "", {"consumer"}},
       {"GET /v1/topics/{topic}/redrives", "/v1/topics/orders/redrives", "", {"consumer"}},
       {"GET /v1/topics/{topic}/redrives/{id}", "/v1/topics/orders/redrives/1", "", {"consumer"}},

@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include <functional>
 #include <set>
 
 #include "internal/frontend/api/api_for_test.h"
@@ -117,6 +118,42 @@ void check_references(json::Value root, json::Value value, std::size_t& seen) {
     }
     ++seen;
   }
+}
+
+// Calls `visit` for every object below `value`.
+void for_each_object(json::Value value, const std::function<void(json::Value)>& visit) {
+  if (value.is(json::Kind::array)) {
+    for (std::size_t i = 0; i < value.size(); ++i) for_each_object(value.element(i), visit);
+  }
+  if (!value.is(json::Kind::object)) return;
+  visit(value);
+  for (std::size_t i = 0; i < value.size(); ++i) for_each_object(value.member(i).value, visit);
+}
+
+// Generators give any other integer 32 bits.
+TEST(OpenApi, IntegersWithoutASmallMaximum_AreDeclaredAsInt64) {
+  const auto doc = document();
+  for_each_object(doc.root(), [](json::Value schema) {
+    const auto type = schema.find("type");
+    if (!type || type->is(json::Kind::object) || schema.find("enum") ||
+        type->raw().find("integer") == std::string_view::npos)
+      return;
+    EXPECT_TRUE(json::get<std::string_view>(schema, "format") == "int64" ||
+                json::get<std::int64_t>(schema, "maximum").value_or(INT64_MAX) <= INT32_MAX)
+        << schema.raw();
+  });
+}
+
+// Generated clients send the defaults, and many settings depend on whether another one is given.
+// The schemas of requests are those that allow no further fields.
+TEST(OpenApi, FieldsOfRequestsAndPriorities_DeclareNoDefault) {
+  const auto doc = document();
+  for_each_object(doc.root(), [](json::Value object) {
+    if (json::get<std::string_view>(object, "name") == "priority" ||
+        json::get<bool>(object, "additionalProperties") == false) {
+      EXPECT_EQ(object.raw().find(R"("default":)"), std::string_view::npos) << object.raw();
+    }
+  });
 }
 
 TEST(OpenApi, References_AllResolve) {

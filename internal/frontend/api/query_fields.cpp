@@ -5,9 +5,10 @@
 #include <tuple>
 
 #include "internal/core/model/messages/attributes.h"
+#include "pkg/base/mend.h"
 #include "pkg/base/rfc3339.h"
-#include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
+#include "pkg/http/ascii.h"
 
 namespace narad::api {
 namespace {
@@ -96,19 +97,23 @@ Result<std::optional<std::string>> narrowing_param(const http::Query& query, std
   return text;
 }
 
-Result<bool> parse_strict_switch(const http::Query& query, std::string_view name) {
-  NARAD_TRY(const auto text, strict_param(query, name));
-  if (!text || *text == "0" || *text == "false") return false;
-  if (*text == "1" || *text == "true") return true;
+// Python and other languages write True and False.
+Result<bool> switch_value(std::string_view name, std::string_view text) {
+  if (text == "1" || http::equal_ignoring_case(text, "true")) return true;
+  if (text == "0" || http::equal_ignoring_case(text, "false")) return false;
   return bad_input(cat(name, " must be 1 or 0"));
 }
 
-// An earlier release ignored the reason of a nack, so none may make it fail.
-std::string repaired_reason(std::string reason) {
-  if (!is_utf8(reason))
-    std::ranges::replace_if(
-        reason, [](char c) { return static_cast<unsigned char>(c) > 0x7f; }, '?');
-  return shortened(reason, kRejectReasonBytesMax, "");
+Result<bool> parse_strict_switch(const http::Query& query, std::string_view name) {
+  NARAD_TRY(const auto text, strict_param(query, name));
+  return switch_value(name, text.value_or("0"));
+}
+
+Result<MessageState> parse_message_state(std::string_view text) {
+  for (const MessageState state : kMessageStates) {
+    if (text == to_string(state)) return state;
+  }
+  return bad_input("state must be ready, leased, delayed or exhausted");
 }
 
 Result<MessageFilter> parse_filter(const http::Query& query) {
@@ -137,10 +142,7 @@ Result<MessageFilter> resolve_filter(const FilterFields& fields) {
 }
 
 Result<bool> parse_switch(const http::Query& query, std::string_view name) {
-  const std::string text = given(query, name).value_or("0");
-  if (text == "1" || text == "true") return true;
-  if (text == "0" || text == "false") return false;
-  return bad_input(cat(name, " must be 1 or 0"));
+  return switch_value(name, given(query, name).value_or("0"));
 }
 
 Result<ListQuery> parse_list_query(http::Query query) {
@@ -302,17 +304,13 @@ Result<Settlement> resolve_settlement(const SettleFields& fields) {
     }
     NARAD_TRY(out.visibility, parse_visibility(*fields.visibility));
   }
-  if (fields.late && mode != SettleMode::ack && mode != SettleMode::extend) {
-    return bad_input("late is only allowed with an ack or an extend");
-  }
-  out.late = fields.late;
-  out.reason = fields.reason.value_or("");
-  if (!out.reason.empty() && mode != SettleMode::reject && mode != SettleMode::nack) {
+  // A worker may send `late` with every settlement. The other modes need a live lease.
+  out.late = fields.late && (mode == SettleMode::ack || mode == SettleMode::extend);
+  if (!fields.reason || fields.reason->empty()) return out;
+  if (mode != SettleMode::reject && mode != SettleMode::nack) {
     return bad_input("reason is only allowed with mode reject or nack");
   }
-  if (out.reason.size() > kRejectReasonBytesMax || !is_utf8(out.reason)) {
-    return bad_input(cat("reason must be UTF-8 text of at most ", kRejectReasonBytesMax, " bytes"));
-  }
+  out.reason = mended(*fields.reason, kRejectReasonBytesMax);
   return out;
 }
 
@@ -337,9 +335,8 @@ Result<Settlement> parse_settlement(const http::Query& query) {
   fields.delay = given(query, "delay");
   fields.visibility = given(query, "visibility");
   // An earlier release ignored a reason, so it is read only where it means something.
-  if (fields.mode == SettleMode::reject) fields.reason = given(query, "reason");
-  if (fields.mode == SettleMode::nack)
-    fields.reason = repaired_reason(given(query, "reason").value_or(""));
+  if (fields.mode == SettleMode::reject || fields.mode == SettleMode::nack)
+    fields.reason = given(query, "reason");
   NARAD_TRY(fields.late, parse_switch(query, "late"));
   return resolve_settlement(fields);
 }
@@ -398,10 +395,7 @@ Result<PeekQuery> parse_peek_query(http::Query query) {
     out.limit = static_cast<std::uint32_t>(*n);
   }
   if (auto text = given(query, "state")) {
-    for (const MessageState state : kMessageStates) {
-      if (*text == to_string(state)) out.state = state;
-    }
-    if (!out.state) return bad_input("state must be ready, leased, delayed or exhausted");
+    NARAD_TRY(out.state, parse_message_state(*text));
   }
   NARAD_TRY(out.filter, parse_filter(query));
   NARAD_TRY(out.base64, parse_payload_encoding(query));
@@ -428,6 +422,30 @@ Result<PurgeQuery> parse_purge_query(http::Query query) {
   NARAD_TRY(out.dry_run, parse_switch(query, "dry_run"));
   NARAD_TRY(out.partial, parse_switch(query, "partial"));
   NARAD_TRY(out.forget_ids, parse_switch(query, "forget_ids"));
+  return out;
+}
+
+Result<DiscardQuery> parse_discard_query(http::Query query) {
+  DiscardQuery out;
+  FilterFields fields;
+  for (const auto& [name, field] :
+       {std::pair("key", &fields.key), std::pair("source", &fields.source),
+        std::pair("reason", &fields.reason), std::pair("contains", &fields.contains),
+        std::pair("cause", &fields.cause)}) {
+    NARAD_TRY(*field, narrowing_param(query, name, "discard without this condition"));
+  }
+  NARAD_TRY(out.filter, resolve_filter(fields));
+  if (out.filter.empty()) {
+    return bad_input(
+        "a discard needs a key, source, reason, contains or cause in the query; to settle every "
+        "message, use the purge route");
+  }
+  NARAD_TRY(const auto state, narrowing_param(query, "state", "discard in every state"));
+  if (state) {
+    NARAD_TRY(out.state, parse_message_state(*state));
+  }
+  NARAD_TRY(out.partition, produce_partition(query));
+  NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
   return out;
 }
 

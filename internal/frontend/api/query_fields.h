@@ -67,7 +67,8 @@ struct SettleFields {
   bool late = false;
 };
 Result<SettleMode> parse_settle_mode(std::string_view text);
-// Fails for a field that the mode does not take. Durations are rounded up to a millisecond.
+// Fails for a field that the mode does not take. Durations are rounded up to a millisecond, and a
+// long or invalid reason is mended.
 Result<Settlement> resolve_settlement(const SettleFields& fields);
 // Parses `mode` or `extend`, and the other SettleFields.
 Result<Settlement> parse_settlement(const http::Query& query);
@@ -111,6 +112,15 @@ struct PurgeQuery {
   bool forget_ids = false;
 };
 Result<PurgeQuery> parse_purge_query(http::Query query);
+
+struct DiscardQuery {
+  MessageFilter filter = {};  // never empty
+  std::optional<MessageState> state = {};
+  std::optional<std::uint64_t> partition = {};  // not yet checked against the topic
+  bool dry_run = false;
+};
+// An empty value is an error, because the discard would lose a condition.
+Result<DiscardQuery> parse_discard_query(http::Query query);
 
 struct MovesQuery {
   bool detail = false;                 // query the destinations for progress

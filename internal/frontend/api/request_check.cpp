@@ -50,6 +50,7 @@ constexpr std::string_view kStrictRoutes[] = {
     "DELETE /v1/topics/{topic}/messages/{id}",
     "POST /v1/topics/{topic}/messages/{id}/reschedule",
     "POST /v1/topics/{topic}/purge",
+    "POST /v1/topics/{topic}/discard",
     "POST /v1/topics/{topic}/redrives",
     "POST /v1/cluster/import",
     "POST /v1/cluster/store/claim",
@@ -61,6 +62,7 @@ constexpr std::string_view kLeaseHazards[] = {
     "ack",   "auto_ack", "nack",           "extend",  "mode",
     "delay", "handle",   "receipt_handle", "handles", "receipt_handles"};
 constexpr std::string_view kConsumeHazards[] = {"peek", "replay", "from_offset"};
+constexpr std::string_view kSearchConditions[] = {"key", "source", "reason", "contains", "cause"};
 constexpr std::string_view kSettleHazards[] = {"requeue",
                                                "reject",
                                                "release",
@@ -201,7 +203,7 @@ Error not_understood(std::string_view why) {
 // Of the settlements, only a reject and a nack read `reason`. In any other it is an unknown
 // parameter.
 bool is_stray_reason(std::string_view name, const http::Request& request) {
-  if (name != "reason" || request.method == http::Method::get) return false;
+  if (name != "reason" || !request.path().ends_with("/ack")) return false;
   const http::Query query(request.query());
   return query.first("mode") != "reject" && query.first("mode") != "nack" &&
          query.first("extend") != "0";
@@ -480,6 +482,12 @@ class RequestCheck::Inspection {
     if (effect_ == RouteEffect::consume && among(kLeaseHazards)) {
       return cat("a consume has no ", shown, R"( parameter: POST {"ack":["HANDLE"]} as the body )",
                  "to ack, and use the ack route to nack or extend");
+    }
+    if (effect_ == RouteEffect::consume && !argument.value.empty() &&
+        std::ranges::count(kSearchConditions, argument.name) > 0) {
+      return cat("a consume cannot select messages by ", shown,
+                 ": list them with GET messages, move them with a redrive, or settle them with "
+                 "POST discard");
     }
     if (effect_ == RouteEffect::consume && argument.name == "from" && stated("partition")) {
       return "unknown parameter from: write offset to replay a message";

@@ -211,8 +211,8 @@ TEST(RequestCheck, HarmlessParameter_IsNamedByEveryRoute) {
     CheckedFixture f;
     const std::string line = example_request(route.pattern);
     const std::string limit = line == "GET /v1/backlog" ? "&limit=0" : "";  // it has no source
-    const bool strict = line == "POST /v1/topics/t/purge" || line == "POST /v1/topics/t/redrives" ||
-                        line == "POST /v1/cluster/import" ||
+    const bool strict = line == "POST /v1/topics/t/purge" || line == "POST /v1/topics/t/discard" ||
+                        line == "POST /v1/topics/t/redrives" || line == "POST /v1/cluster/import" ||
                         line == "DELETE /v1/topics/t/messages/t" || line.ends_with("/reschedule") ||
                         line.starts_with("POST /v1/cluster/store/") || line.ends_with("/give-up") ||
                         line.ends_with("/release-fork");
@@ -282,6 +282,23 @@ TEST(RequestCheck, UnknownParameterOfAPurgeOrARedrive_IsRefused) {
     EXPECT_THAT(f.send(cat(route, "trace_id=7")).body,
                 ::testing::Not(::testing::HasSubstr("trace_id")));
   }
+}
+
+TEST(RequestCheck, SearchConditionOfAConsume_IsRefused) {
+  CheckedFixture f;
+  for (const char* route : {"GET /v1/topics/t/consume?", "POST /v1/topics/t/consume?"}) {
+    for (const char* name : {"key", "source", "reason", "contains", "cause"})
+      f.expect_refused(cat(route, name, "=x"), cat("cannot select messages by ", name));
+  }
+}
+
+TEST(RequestCheck, DiscardThatLacksOrLosesACondition_IsRefused) {
+  CheckedFixture f;
+  f.broker.apply(
+      metastore::RaiseFeatureLevel{kDiscardFeatureLevel, f.broker.view()->versions.members});
+  for (const char* query : {"", "state=ready", "key=", "key=k&reason=", "key=k&state=",
+                            "key=k&partition=", "key=k&reasn=x", "key=a&key=b", "cause=0"})
+    EXPECT_EQ(f.send(cat("POST /v1/topics/t/discard?", query)).status, 400) << query;
 }
 
 TEST(RequestCheck, FilterOfADeletion_IsRefused) {

@@ -80,6 +80,8 @@ std::vector<RouteSpec> route_table(const Options& options) {
       {"GET /v1/topics/{topic}/keys", list_keys, json, Right::consume, {}, kFairTopicsFeatureLevel},
       {"POST /v1/topics/{topic}/purge", purge, json, Right::manage, "purge_topic",
        kQueueFeatureLevel},
+      {"POST /v1/topics/{topic}/discard", discard, json, Right::manage, "discard_messages",
+       kDiscardFeatureLevel},
       {"POST /v1/topics/{topic}/redrives", start_redrive, json, Right::consume, "start_redrive",
        kQueueFeatureLevel},
       {"GET /v1/topics/{topic}/redrives", list_redrives, json, Right::consume},

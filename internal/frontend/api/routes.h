@@ -51,7 +51,8 @@ Task<http::Response> attach_child(Context& context, http::Request request);
 Task<http::Response> list_children(Context& context, http::Request request);
 Task<http::Response> detach_child(Context& context, http::Request request);
 // The rest of create_topic() for a valid request that names a parent. `call` outlives the task.
-Task<http::Response> create_child(Context& context, const Call& call, metastore::ChildSpec spec);
+Task<http::Response> create_child(Context& context, const Call& call, metastore::ChildSpec spec,
+                                  bool names_keep_acked);
 Task<std::vector<ChildLag>> lag_of_children(Context& context, metastore::ViewPtr view,
                                             std::string parent);
 // produce.cpp
@@ -77,6 +78,7 @@ Task<http::Response> list_keys(Context& context, http::Request request);
 Task<http::Response> list_consumers(Context& context, http::Request request);
 // purge.cpp
 Task<http::Response> purge(Context& context, http::Request request);
+Task<http::Response> discard(Context& context, http::Request request);
 // redrives.cpp
 Task<http::Response> start_redrive(Context& context, http::Request request);
 Task<http::Response> list_redrives(Context& context, http::Request request);

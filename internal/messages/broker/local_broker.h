@@ -112,6 +112,8 @@ class LocalBroker {
                               bool to_settle = false);
   // See wire::PurgeCall. The result is stored before this returns.
   Task<Result<std::uint64_t>> purge(wire::PurgeCall call);
+  // See wire::DiscardCall. The result is stored before this returns.
+  Task<Result<wire::DiscardProgress>> discard(wire::DiscardCall call);
   // See wire::SearchCall. `to_settle` is as for peek().
   Task<Result<PeekPage>> search(wire::SearchCall call, bool to_settle = false);
   // See wire::ChangeCall. The result is stored before this returns. Fails with conflict too.

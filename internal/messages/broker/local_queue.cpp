@@ -1,4 +1,5 @@
-// The part of LocalBroker that lists, finds, changes and purges the messages of a partition.
+// The part of LocalBroker that lists, finds, changes, discards and purges the messages of a
+// partition.
 #include "internal/core/model/messages/attributes.h"
 #include "internal/messages/broker/carried_copies.h"
 #include "internal/messages/broker/failed_carry.h"
@@ -36,6 +37,13 @@ Task<Result<void>> await_watermark(Env& env, const storage::Pin& pin) {
 Task<Result<void>> store_acks_of(const storage::Pin& pin) {
   const auto role = pin->role;
   co_return co_await storage::store_acks(*pin->delivery, role.get(), kShareTimeout);
+}
+
+// Call before a change of single records, which a follower's journal could otherwise replace.
+Task<Result<void>> await_journal(Env& env, const storage::Pin& pin) {
+  delivery::LeaseJournal& journal = pin->delivery->stored_leases().journal();
+  if (journal.has_begun()) co_return ok();
+  co_return co_await journal.ready(Deadline::after(env, kShareTimeout));
 }
 
 Task<Result<void>> store_changes_of(Env& env, const storage::Pin& pin) {
@@ -99,6 +107,49 @@ Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   co_return purged;
 }
 
+Task<Result<wire::DiscardProgress>> LocalBroker::discard(wire::DiscardCall call) {
+  NARAD_CO_TRY(const Queue queue,
+               co_await open_queue(call.partition, call.incarnation, Watermark::current));
+  const auto& [topic, pin] = queue;
+  if (!pin || (*pin)->by_move != call.ownership) co_return storage::changing_owner();
+  const Purpose purpose = call.dry_run ? Purpose::inspect : Purpose::change;
+  NARAD_CO_TRY(check(purpose, *topic, *pin));
+  if (!call.end) co_return wire::DiscardProgress{0, call.from, (*pin)->log->hwm()};
+  delivery::Delivery& delivery = *(*pin)->delivery;
+  if (!call.dry_run) {
+    NARAD_CO_TRY(co_await await_journal(env_, *pin));
+  }
+  Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
+  const PeekRange range{.from = call.from,
+                        .records_max = kSearchIdsMax,
+                        .state = call.state,
+                        .filter = std::move(call.filter)};
+  const Result<PeekPage> page = co_await delivery.search(range, search_turns_);
+  NARAD_CO_TRY(check(purpose, *topic, *pin));
+  if (!page) co_return page.error();
+  MessageChange change;
+  for (const PeekedRecord& found : page.value().records) {
+    if (found.record.offset < *call.end) change.offsets.push_back(found.record.offset);
+  }
+  wire::DiscardProgress progress{change.offsets.size(), page.value().next.value_or(*call.end),
+                                 *call.end};
+  if (call.dry_run) co_return progress;
+  if (!change.offsets.empty()) {
+    const delivery::OffsetRun run{change.offsets.front(), change.offsets.back().next()};
+    NARAD_CO_TRY(co_await withdraw_copies(partitions_, *pin, run));
+    NARAD_CO_TRY(check(purpose, *topic, *pin));
+    // Proof for settling messages that no consumer has had: they meet the conditions that a user
+    // has given, and were committed under this ownership before the request was answered.
+    NARAD_CO_TRY(progress.records, delivery.change(change));
+  }
+  offsets_held.release();
+  // An earlier call may have settled the records, and failed to store that.
+  if (delivery.has_unconfirmed_changes()) {
+    NARAD_CO_TRY(co_await store_changes_of(env_, *pin));
+  }
+  co_return progress;
+}
+
 Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle) {
   const TopicPartition& id = call.partition;
   NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation, Watermark::current));
@@ -131,11 +182,7 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
   NARAD_CO_TRY(const Queue queue, co_await open_queue(id, call.incarnation, Watermark::current));
   const auto& [topic, pin] = queue;
   if (!pin) co_return storage::changing_owner();
-  // A follower's journal could otherwise replace the change.
-  if (delivery::LeaseJournal& journal = (*pin)->delivery->stored_leases().journal();
-      !journal.has_begun()) {
-    NARAD_CO_TRY(co_await journal.ready(Deadline::after(env_, kShareTimeout)));
-  }
+  NARAD_CO_TRY(co_await await_journal(env_, *pin));
   Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
   std::vector<Offset>& offsets = call.change.offsets;
   std::vector<Offset> named = std::exchange(offsets, {});

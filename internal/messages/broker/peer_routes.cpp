@@ -122,6 +122,13 @@ Task<http::Response> purge(LocalBroker* local, http::Request request) {
   co_return purged ? answer(wire::encode_count(purged.value())) : refuse(purged.error());
 }
 
+Task<http::Response> discard(LocalBroker* local, http::Request request) {
+  auto call = wire::decode_discard(request.body);
+  if (!call) co_return refuse(call.error());
+  const auto progress = co_await local->discard(std::move(call.value()));
+  co_return progress ? answer(wire::encode(progress.value())) : refuse(progress.error());
+}
+
 Task<http::Response> search(LocalBroker* local, http::Request request) {
   auto call = wire::decode_search(request.body);
   if (!call) co_return refuse(call.error());
@@ -199,6 +206,7 @@ void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifie
   add("POST /peer/v1/stats", stats);
   add("POST /peer/v1/peek", peek);
   add("POST /peer/v1/purge", purge);
+  add("POST /peer/v1/discard", discard);
   add("POST /peer/v1/search", search);
   add("POST /peer/v1/change", change, settlements);
   add("POST /peer/v1/wait-span", wait_span);

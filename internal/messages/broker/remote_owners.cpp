@@ -157,6 +157,13 @@ Task<Result<std::uint64_t>> RemoteOwners::purge(std::string node, wire::PurgeCal
   co_return wire::decode_count(body);
 }
 
+Task<Result<wire::DiscardProgress>> RemoteOwners::discard(std::string node,
+                                                          wire::DiscardCall call) {
+  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/discard",
+                                       wire::encode(call), kChangeDeadline));
+  co_return wire::decode_discard_progress(body);
+}
+
 Task<Result<PeekPage>> RemoteOwners::search(std::string node, wire::SearchCall call) {
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/search",
                                        wire::encode(call), kReadDeadline));

@@ -38,6 +38,7 @@ class RemoteOwners {
   Task<Result<PeekPage>> peek(std::string node, wire::PeekCall call);
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
   Task<Result<std::uint64_t>> purge(std::string node, wire::PurgeCall call);
+  Task<Result<wire::DiscardProgress>> discard(std::string node, wire::DiscardCall call);
   Task<Result<PeekPage>> search(std::string node, wire::SearchCall call);
   Task<Result<std::uint64_t>> change(std::string node, wire::ChangeCall call);
   Task<Result<std::uint64_t>> wait_span(std::string node, wire::WaitSpanCall call);

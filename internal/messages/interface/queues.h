@@ -38,6 +38,7 @@ struct PeekedMessages {
   std::vector<std::pair<PartitionId, std::string>> unavailable;  // with the reason
   std::uint64_t examined = 0;  // unsettled messages, by a filter or a count
   CauseCounts counts = {};
+  Grouping grouping = Grouping::long_numbers;  // of `counts`
 };
 
 struct PurgeRequest {
@@ -46,9 +47,17 @@ struct PurgeRequest {
   bool forgets_ids = false;  // empty the deduplication window too; needs feature level 13
 };
 
+// Selects messages as a peek does.
+struct DiscardRequest {
+  MessageFilter filter;  // REQUIRES: not empty
+  std::optional<MessageState> state = {};
+  std::optional<PartitionId> partition = {};
+  bool dry_run = false;
+};
+
 struct PurgeReport {
   std::uint64_t messages = 0;
-  std::vector<std::string> obstacles;  // what keeps the purge from being complete
+  std::vector<std::string> obstacles;  // what keeps the purge or the discard from being complete
 };
 
 struct ExpiringReport {
@@ -95,6 +104,10 @@ class Queues {
   // Errors: not_found, and unavailable if there is an obstacle, unless the request is partial or a
   // dry run. The text says whether anything was purged.
   virtual Task<Result<PurgeReport>> purge(metastore::TopicRowPtr topic, PurgeRequest request) = 0;
+  // Settles the selected messages that it can reach, and reports the obstacles. Needs feature level
+  // 14. Errors: not_found, and unavailable if nothing was changed because there is no leader.
+  virtual Task<Result<PurgeReport>> discard(metastore::TopicRowPtr topic,
+                                            DiscardRequest request) = 0;
   // Errors: not_found, invalid_argument, conflict, and those of Proposer::propose.
   virtual Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
                                               RedriveRequest request) = 0;

@@ -22,6 +22,7 @@ constexpr std::size_t kFoundMax = 100'000;
 Error unknown_message(const Topic& topic) {
   std::string text = "message not found: it is unknown, settled or expired";
   if (!topic.parent.empty()) text += cat(", or has not been copied from ", topic.parent, " yet");
+  text += "; Narad keeps no record of finished jobs, so store their results yourself";
   return Error(Errc::not_found, std::move(text));
 }
 
@@ -294,7 +295,7 @@ Task<Result<void>> Service::cover_ids(const Topic& topic, std::vector<MessageId>
     order.ends.push_back(records.back().record.offset.next());
     for (const PeekedRecord& each : records) {
       missing.erase(each.record.id);
-      named.count(each.record, each.state == MessageState::ready);
+      named.count(each.record, each.state == MessageState::ready, Grouping::long_numbers);
     }
   }
   for (const auto& [partition, why] : found.unsearched)

@@ -60,11 +60,13 @@ Task<Result<PeekPage>> Service::peek_partition(const Topic& topic, PartitionId p
 Task<Result<messages::PeekedMessages>> Service::peek(metastore::TopicRowPtr topic,
                                                      messages::PeekRequest request) {
   messages::PeekedMessages out;
+  out.grouping = grouping_at(uses_.metastore.view()->feature_level);
   PeekRange range{.from = request.from.offset,
                   .records_max = request.limit,
                   .state = request.state,
                   .filter = std::move(request.filter),
-                  .counts = request.counts_for.has_value()};
+                  .counts = request.counts_for.has_value(),
+                  .grouping = out.grouping};
   const std::uint32_t first = request.from.partition.value();
   const std::uint32_t end = request.one_partition ? first + 1 : topic->topic.partitions;
   std::map<std::string, std::string> silent;  // owners that did not respond, with the error

@@ -41,6 +41,8 @@ class Service final : public messages::Queues {
                                               messages::PeekRequest request) override;
   Task<Result<messages::PurgeReport>> purge(metastore::TopicRowPtr topic,
                                             messages::PurgeRequest request) override;
+  Task<Result<messages::PurgeReport>> discard(metastore::TopicRowPtr topic,
+                                              messages::DiscardRequest request) override;
   Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
                                       messages::RedriveRequest request) override;
   Task<Result<messages::RedrivePreview>> preview_redrive(metastore::TopicRowPtr topic,
@@ -103,6 +105,9 @@ class Service final : public messages::Queues {
   Task<bool> remember_deletion(const Topic& topic, MessageId id, Deadline margin);
   // Waits until the owner has applied `index`, and has committed the batches that came before.
   Task<Result<void>> await_commits(const Topic& topic, PartitionId partition, RaftIndex index);
+
+  // This is in discard.cpp. It adds its count or its obstacle to `report`.
+  Task<bool> discard_in(const Topic& topic, wire::DiscardCall call, messages::PurgeReport& report);
 
   // These are in purge.cpp.
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);

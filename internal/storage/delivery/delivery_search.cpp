@@ -31,7 +31,8 @@ class FilteredPage {
       me_.complete(found, std::move(record));
       if (found.state != range_.state.value_or(found.state)) continue;
       if (range_.counts) {
-        page.counts.count(found.record, is_free && found.state == MessageState::ready);
+        page.counts.count(found.record, is_free && found.state == MessageState::ready,
+                          range_.grouping);
       } else {
         bytes_ += found.record.bytes();
         page.records.push_back(std::move(found));

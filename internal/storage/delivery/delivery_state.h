@@ -29,7 +29,10 @@ struct DeliveryState {
         source(std::move(s)),
         table(opened.positions, first_nonce(env.random.next())),
         acks(env, config, table, std::move(opened.files)),
-        history(env, config, table, acks, loaded, read) {}
+        history(env, config, table, acks, loaded, read) {
+    // The reason of an earlier nack does not say why this delivery has failed.
+    table.report_expiries([this](Offset offset) { reasons.erase({offset, offset.next()}); });
+  }
 
   Env& env;
   const DeliveryConfig config;

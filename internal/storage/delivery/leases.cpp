@@ -501,6 +501,7 @@ void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> d
            consumer && wait > Nanos(0) ? std::optional(at + wait) : std::nullopt,
            consumer && ran_out && !excused);
   if (!consumer) return;
+  if (ran_out && !excused && on_expiry_) on_expiry_(offset);
   ++failures_total_;
   ++history_version_;
   if (is_exhausted(offset, deliveries)) ++exhausted_total_;

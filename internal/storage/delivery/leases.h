@@ -238,6 +238,9 @@ class LeaseTable {
   // A nack or an expiry counts no delivery if `is_behind` its key's first unsettled record, since
   // its consumer may never have reached it. The function must not change the table.
   void excuse_failures(std::function<bool(Offset)> is_behind) { is_behind_ = std::move(is_behind); }
+  // `on_expiry` gets each record whose lease runs out and counts as a failed delivery. It must not
+  // change the table.
+  void report_expiries(std::function<void(Offset)> on_expiry) { on_expiry_ = std::move(on_expiry); }
   // Sets LeaseMarks::excused, if a consumer holds the record.
   void excuse(Offset offset);
   // Ends the leases and delays that are over, and skips the records that retention has deleted.
@@ -426,6 +429,7 @@ class LeaseTable {
   std::uint64_t dead_lettered_total_ = 0;
   std::vector<TableChange>* changes_ = nullptr;
   std::function<bool(Offset)> is_behind_;
+  std::function<void(Offset)> on_expiry_;
 };
 
 // Derives a table's first nonce from 64 random bits. A random start keeps receipt handles from

@@ -10,6 +10,7 @@ void NackReasons::put(Offset offset, std::string_view reason) {
   const auto text = texts_.try_emplace(std::string(reason), 0).first;
   if (text->second++ == 0) bytes_ += kReasonTextOverheadBytes + reason.size();
   reasons_.emplace(offset, text);
+  was_used_ = true;
   bytes_ += kReasonEntryBytes;
   memory_.set(bytes_);
   while (reasons_.size() > kOwnReasons && (bytes_ > kBytesMax || memory_.left() == 0)) {

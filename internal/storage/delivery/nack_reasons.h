@@ -29,6 +29,8 @@ class NackReasons {
   // Returns an empty text if there is none.
   std::string_view find(Offset offset) const;
   bool empty() const { return reasons_.empty(); }
+  // Whether it has ever had a reason, which a stored copy may still have.
+  bool was_used() const { return was_used_; }
   // Returns them by ascending offset.
   std::vector<Rejection> all() const;
 
@@ -38,6 +40,7 @@ class NackReasons {
   Texts texts_;
   absl::btree_map<Offset, Texts::iterator> reasons_;
   std::uint64_t bytes_ = 0;
+  bool was_used_ = false;
   MemoryShare memory_;
 };
 

@@ -58,10 +58,59 @@ TEST_F(Failures, LastReasonOfANack_OutlastsPlannedChangesAndBecomesTheDetail) {
   c.sim.run_for(2s);
   EXPECT_EQ(peek(parent, {.from = {}, .filter = {.reason = "cond"}}).messages.at(0).second.reason,
             "second");
-  ASSERT_EQ(take(parent, 1, 1s).size(), 1U);  // the lease runs out
+  nack(take(parent).at(0), "");
   c.sim.run_for(5s);
   const StoredRecord letter = peek(dead).messages.at(0).second.record;
   EXPECT_EQ(decode_attributes(letter.attributes).origins.at(0).detail, "second");
+}
+
+TEST_F(Failures, LeaseThatRunsOut_IsNotBlamedOnAnEarlierReason) {
+  begin_with_dead_letters(3);
+  accept(parent, 1);
+  nack(take(parent).at(0), "timeout");
+  restart(2, true);
+  ASSERT_EQ(take(parent, 1, 1s).size(), 1U);
+  c.sim.run_for(5s);
+  restart(2, true);
+  EXPECT_EQ(first_job().reason, "");
+  ASSERT_EQ(take(parent, 1, 1s).size(), 1U);
+  c.sim.run_for(5s);
+  const StoredRecord letter = peek(dead).messages.at(0).second.record;
+  EXPECT_EQ(decode_attributes(letter.attributes).origins.at(0).detail, "");
+}
+
+TEST_F(Failures, Discard_SettlesOnlyWhatItSelectsAndOutlastsEveryChange) {
+  begin_with_dead_letters(5);
+  accept(parent, 2500);
+  wait_until([&] { return progress(parent).backlog == 2500; });
+  for (int round = 0; round < 25; ++round) {
+    for (const api::LeasedMessage& job : take(parent, 100))
+      nack(job, job.record.offset.value() % 100 == 0 ? "timeout" : "spam", 10h);
+  }
+  const auto discard = [&](const messages::DiscardRequest& request) {
+    const messages::PurgeReport report = c.on(1, queues().discard(row_of(parent), request)).value();
+    EXPECT_THAT(report.obstacles, ::testing::IsEmpty());
+    return report.messages;
+  };
+  EXPECT_EQ(discard({.filter = {.reason = "spam"}, .dry_run = true}), 2475U);
+  EXPECT_EQ(discard({.filter = {.reason = "spam"}, .state = MessageState::ready}), 0U);
+  EXPECT_EQ(progress(parent).backlog, 2500U);
+  EXPECT_EQ(discard({.filter = {.reason = "spam"}}), 2475U);
+  through_every_change([&] {
+    (void)first_job();
+    EXPECT_EQ(peek(parent).messages.size(), 25U);
+  });
+}
+
+TEST_F(Failures, DiscardWhileAnOwnerIsDown_SaysThatItIsIncomplete) {
+  begin_with_dead_letters(3);
+  accept(parent, 1);
+  wait_until([&] { return progress(parent).backlog == 1; });
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  const messages::DiscardRequest request{.filter = {.contains = "0"}};
+  const messages::PurgeReport report = c.on(1, queues().discard(row_of(parent), request)).value();
+  EXPECT_EQ(report.messages, 0U);
+  EXPECT_THAT(report.obstacles, ::testing::Contains(::testing::StartsWith("partition 0: ")));
 }
 
 TEST_F(Failures, Holder_IsShownForAsLongAsItsLeaseSurvives) {

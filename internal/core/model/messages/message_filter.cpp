@@ -1,6 +1,7 @@
 #include "internal/core/model/messages/message_filter.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstring>
 #include <vector>
 
@@ -25,37 +26,53 @@ std::optional<DeadLetterOrigin> last_origin(const StoredRecord& record) {
   return std::move(attributes.origins.back());
 }
 
-bool is_decimal_digit(char c) { return c >= '0' && c <= '9'; }
-
-bool is_in_word(char c) {
-  return is_decimal_digit(c) || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+// Returns the code unit of an escape such as \u00fc at the start of `text`.
+std::optional<char32_t> escaped_unit(std::string_view text) {
+  constexpr std::size_t kEscapeBytes = 6;
+  if (!text.starts_with("\\u") || text.size() < kEscapeBytes) return std::nullopt;
+  std::uint16_t unit = 0;
+  const char* const end = text.data() + kEscapeBytes;
+  return std::from_chars(&text[2], end, unit, 16).ptr == end ? std::optional<char32_t>(unit)
+                                                             : std::nullopt;
 }
 
-bool is_capital(char c) { return c >= 'A' && c <= 'Z'; }
-
-// Returns the letters and digits from `at` on.
-std::string_view word_at(std::string_view text, std::size_t at) {
-  text.remove_prefix(std::min(at, text.size()));
-  return {text.begin(), std::ranges::find_if_not(text, is_in_word)};
+void append_character(std::string& out, char32_t code) {
+  const unsigned more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
+  out += static_cast<char>(more == 0 ? code : (0xff80U >> more) | (code >> (6 * more)));
+  for (unsigned left = more; left-- > 0;)
+    out += static_cast<char>(0x80U | ((code >> (6 * left)) & 0x3fU));
 }
 
-// Whether a word can be one part of a UUID, a time or an address.
-bool is_number_like(std::string_view word) {
-  return std::ranges::any_of(word, is_decimal_digit) ||
-         (word.size() >= 4 && word.find_first_not_of("abcdefABCDEF") == std::string_view::npos);
+// Replaces the escapes of JSON strings. The payload need not be JSON, so anything else stays.
+std::string without_escapes(std::string_view text) {
+  constexpr std::string_view kLetters = "\"\\/bfnrt", kMeanings = "\"\\/\b\f\n\r\t";
+  std::string out;
+  for (std::size_t at = text.find('\\'); at != text.npos && at + 1 < text.size();
+       at = text.find('\\')) {
+    out += text.substr(0, at);
+    text.remove_prefix(at);
+    if (const std::optional<char32_t> unit = escaped_unit(text)) {
+      text.remove_prefix(6);
+      const char32_t low = escaped_unit(text).value_or(0);
+      const bool is_pair = (*unit & 0xfc00U) == 0xd800 && (low & 0xfc00U) == 0xdc00;
+      if (is_pair) text.remove_prefix(6);
+      append_character(out, is_pair ? 0x10000 + ((*unit & 0x3ffU) << 10U) + (low & 0x3ffU) : *unit);
+    } else {
+      const std::size_t known = kLetters.find(text[1]);
+      out += known == text.npos ? '\\' : kMeanings[known];
+      text.remove_prefix(known == text.npos ? 1 : 2);
+    }
+  }
+  return out.append(text);
 }
 
-// As in "E1001", "ORA-00001" and "errno=1001".
-bool is_error_code(std::string_view word, std::string_view word_before) {
-  constexpr std::string_view kNames[] = {"code",  "Code",  "errno",  "Errno",
-                                         "error", "Error", "status", "Status"};
-  const auto is_short = [](std::string_view text) { return text.size() <= 5; };
-  const std::string_view number(std::ranges::find_if_not(word, is_capital), word.end());
-  if (number.size() < word.size() && is_short(number) &&
-      std::ranges::all_of(number, is_decimal_digit))
-    return true;
-  const bool is_name = word_before.size() > 2 && std::ranges::all_of(word_before, is_capital);
-  return is_short(word) && (is_name || std::ranges::count(kNames, word_before) > 0);
+// Job frameworks often put JSON into a JSON string, which escapes a text twice.
+bool payload_has_text(std::string_view payload, std::string_view part) {
+  if (has_text(payload, part)) return true;
+  if (payload.find('\\') == payload.npos) return false;
+  const std::string once = without_escapes(payload);
+  return has_text(once, part) ||
+         (once.find('\\') != once.npos && has_text(without_escapes(once), part));
 }
 
 }  // namespace
@@ -65,42 +82,24 @@ bool MessageFilter::matches(const StoredRecord& record, std::string_view last_re
   if (!source.empty() || !reason.empty() || cause != 0) {
     const std::optional<DeadLetterOrigin> origin = last_origin(record);
     if (!source.empty() && (!origin || origin->topic != source)) return false;
-    if (cause != 0 && cause != cause_id(origin ? &*origin : nullptr)) return false;
+    const auto is_cause = [&](Grouping grouping) {
+      return cause == cause_id(origin ? &*origin : nullptr, grouping);
+    };
+    if (cause != 0 && !is_cause(Grouping::values) && !is_cause(Grouping::long_numbers))
+      return false;
     if (!reason.empty() && !has_text(last_reason, reason) &&
         !(origin && (has_text(origin->reason(), reason) || has_text(origin->detail, reason))))
       return false;
   }
-  return contains.empty() || has_text(record.payload, contains);
+  return contains.empty() || payload_has_text(record.payload, contains);
 }
 
-std::string pattern_of(std::string_view detail) {
-  constexpr int kDigitsOfId = 4;
-  constexpr std::string_view kJoints = "-_.:";
-  std::string pattern;
-  std::string_view before = "code";  // a short number by itself is one
-  for (std::size_t at = 0; at < detail.size();) {
-    std::size_t end = at + word_at(detail, at).size();
-    if (end == at) {
-      pattern += detail[at++];
-      continue;
-    }
-    while (is_number_like(word_at(detail, at)) && is_number_like(word_at(detail, end + 1)) &&
-           kJoints.find(detail[end]) != std::string_view::npos)
-      end += 1 + word_at(detail, end + 1).size();
-    const std::string_view word = detail.substr(at, end - at);
-    const bool is_id = std::ranges::count_if(word, is_decimal_digit) >= kDigitsOfId &&
-                       !is_error_code(word, before);
-    pattern += is_id ? "*" : word;
-    before = word;
-    at = end;
-  }
-  return pattern;
-}
-
-std::uint64_t cause_id(const DeadLetterOrigin* origin) {
+std::uint64_t cause_id(const DeadLetterOrigin* origin, Grouping grouping) {
   if (origin == nullptr) return 1;
-  const std::uint64_t source = xxh3(as_bytes(origin->topic), origin->rejected ? 1 : 0);
-  return std::max<std::uint64_t>(xxh3(as_bytes(pattern_of(origin->detail)), source), 2);
+  // Each grouping has seeds of its own, so an id selects only the messages that it has counted.
+  const std::uint64_t seed = 2U * static_cast<unsigned>(grouping) + (origin->rejected ? 1 : 0);
+  const std::string pattern = pattern_of(origin->detail, grouping);
+  return std::max<std::uint64_t>(xxh3(as_bytes(pattern), xxh3(as_bytes(origin->topic), seed)), 2);
 }
 
 void Cause::add(const Cause& more) {
@@ -115,10 +114,10 @@ void Cause::add(const Cause& more) {
   last_at = std::max(last_at, more.last_at);
 }
 
-void CauseCounts::count(const StoredRecord& record, bool is_ready) {
+void CauseCounts::count(const StoredRecord& record, bool is_ready, Grouping grouping) {
   const std::optional<DeadLetterOrigin> found = last_origin(record);
   const DeadLetterOrigin origin = found.value_or(DeadLetterOrigin());
-  add(cause_id(found ? &origin : nullptr), origin.incarnation,
+  add(cause_id(found ? &origin : nullptr, grouping), origin.incarnation,
       {origin.topic, origin.rejected, origin.detail, false, 1, is_ready ? 1u : 0u,
        record.commit_time, record.commit_time});
 }

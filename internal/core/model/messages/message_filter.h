@@ -8,6 +8,7 @@
 #include <string_view>
 #include <utility>
 
+#include "internal/core/model/messages/error_pattern.h"
 #include "pkg/base/ids.h"
 
 namespace narad {
@@ -23,19 +24,16 @@ struct MessageFilter {
   std::string key = {};
   std::string source = {};    // the topic that a dead letter comes from
   std::string reason = {};    // within its reason, its detail, or the reason of the last nack
-  std::string contains = {};  // within the payload
-  std::uint64_t cause = 0;    // a result of cause_id()
+  std::string contains = {};  // within the payload, as it is or without the escapes of JSON
+  std::uint64_t cause = 0;    // a result of cause_id(), under any grouping
 
   bool empty() const { return *this == MessageFilter(); }
   bool matches(const StoredRecord& record, std::string_view last_reason) const;
   friend bool operator==(const MessageFilter&, const MessageFilter&) = default;
 };
 
-// Replaces each word that has four or more digits with "*", because it is usually an id or a time.
-// It keeps what looks like an error code.
-std::string pattern_of(std::string_view detail);
 // Identifies the source, the reason and the pattern of the detail. It is never 0.
-std::uint64_t cause_id(const DeadLetterOrigin* origin);
+std::uint64_t cause_id(const DeadLetterOrigin* origin, Grouping grouping);
 
 // The messages that have one cause. Those that are no dead letters have one with an empty source.
 struct Cause {
@@ -58,7 +56,7 @@ struct CauseCounts {
   // their counts.
   std::map<Incarnation, Cause> others;
 
-  void count(const StoredRecord& record, bool is_ready);
+  void count(const StoredRecord& record, bool is_ready, Grouping grouping);
   void add(std::uint64_t id, Incarnation source, const Cause& cause);
   void add(const CauseCounts& more);
   friend bool operator==(const CauseCounts&, const CauseCounts&) = default;

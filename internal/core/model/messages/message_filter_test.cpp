@@ -32,25 +32,35 @@ TEST(MessageFilter, EveryCondition_MustHoldForTheLastOrigin) {
     EXPECT_FALSE(selects(other)) << other.key << other.source << other.reason;
   const StoredRecord plain{Offset(0), UnixMillis(0), "", "p"};
   EXPECT_FALSE(MessageFilter{.source = "mails"}.matches(plain, ""));
-  EXPECT_TRUE(MessageFilter{.cause = cause_id(nullptr)}.matches(plain, ""));
+  EXPECT_TRUE(MessageFilter{.cause = cause_id(nullptr, Grouping::values)}.matches(plain, ""));
 }
 
-TEST(MessageFilter, Pattern_HidesIdsAndTimesButNotStatusCodes) {
-  EXPECT_EQ(pattern_of("HTTP 503 for user 40213."), "HTTP 503 for user *.");
-  EXPECT_EQ(pattern_of("job 0190abcd-0000-7000 at 10.0.0.7:80, no"), "job * at *, no");
-  for (const char* code :
-       {"ORA-00001", "SQLSTATE 23505", "errno=1001:disk_full", "E1001 at", "1062"})
-    EXPECT_EQ(pattern_of(code), code);
-  EXPECT_EQ(pattern_of("ERROR 1062 for ID 40213 order_12345:bad"),
-            "ERROR 1062 for ID * order_*:bad");
-  EXPECT_EQ(pattern_of("\xc3\xa4-"), "\xc3\xa4-");
+TEST(MessageFilter, Contains_FindsTextThatJsonHasEscaped) {
+  const auto finds = [](std::string payload, std::string text) {
+    return MessageFilter{.contains = std::move(text)}.matches(
+        {Offset(0), UnixMillis(0), "", std::move(payload)}, "");
+  };
+  EXPECT_TRUE(finds(R"({"name":"M\u00FCller"})", "M\xc3\xbcller"));
+  EXPECT_TRUE(finds(R"({"name":"M\u00fcller"})", R"(M\u00fcller)"));
+  EXPECT_TRUE(finds(R"("\u20ac \ud83d\ude00")", "\xe2\x82\xac \xf0\x9f\x98\x80"));
+  EXPECT_TRUE(finds(R"("a\/b \u003cc\u003e \"d\"")", R"(a/b <c> "d")"));
+  EXPECT_TRUE(finds(R"({"args":"{\"name\":\"M\\u00fcller\"}"})", "M\xc3\xbcller"));
+  EXPECT_FALSE(finds(R"("M\u00f6ller")", "M\xc3\xbcller"));
+  EXPECT_FALSE(finds(R"(\ud83d \u00 \x \)", "y"));
+}
+
+// The id is the one that release 0.14.0 gives this cause.
+TEST(MessageFilter, CauseOfLevel13_SelectsTheSameMessagesAsBefore) {
+  const MessageFilter filter{.cause = 0xf70f25ec76b64f59};
+  EXPECT_TRUE(filter.matches(letter_from("mails", "no user 40213"), ""));
+  EXPECT_FALSE(filter.matches(letter_from("mails", "no user 7"), ""));
 }
 
 TEST(CauseCounts, DetailsWithOnePattern_AreOneCause) {
   CauseCounts counts, more;
-  counts.count(letter_from("mails", "no user 40213", 9), true);
-  more.count(letter_from("mails", "no user 77190", 4), false);
-  more.count(letter_from("orders", "no user 77190"), true);
+  counts.count(letter_from("mails", "no user 40213", 9), true, Grouping::values);
+  more.count(letter_from("mails", "no user 77190", 4), false, Grouping::values);
+  more.count(letter_from("orders", "no user 77190"), true, Grouping::values);
   counts.add(more);
   ASSERT_EQ(counts.causes.size(), 2U);
   for (const auto& [name, cause] : counts.causes) {
@@ -65,8 +75,8 @@ TEST(CauseCounts, DetailsWithOnePattern_AreOneCause) {
 TEST(CauseCounts, LargeCauseBehindManySmallOnes_IsKeptAndEveryMessageCounts) {
   CauseCounts counts;
   for (std::size_t i = 0; i < 3 * kCausesMax; ++i) {
-    counts.count(letter_from(cat('t', i), ""), true);
-    if (i >= 2 * kCausesMax) counts.count(letter_from("mails", "db down"), true);
+    counts.count(letter_from(cat('t', i), ""), true, Grouping::values);
+    if (i >= 2 * kCausesMax) counts.count(letter_from("mails", "db down"), true, Grouping::values);
   }
   EXPECT_LE(counts.causes.size(), kCausesMax);
   std::uint64_t all = counts.others.at(Incarnation(2)).ready, most = 0;

@@ -64,6 +64,7 @@ struct PeekRange {
   // Another node needs feature level 13 for these two.
   MessageFilter filter = {};
   bool counts = false;  // the page has the causes of the records, and not the records
+  Grouping grouping = Grouping::long_numbers;  // of those causes
 
   bool is_search() const { return counts || !filter.empty(); }
 };

@@ -118,8 +118,15 @@ void drop_unknown_reason(const Context& context, const http::Request& request, S
       context.broker.view()->feature_level >= kCausesFeatureLevel)
     return;
   how.reason.clear();
-  std::string& ignored = call_of(request).ignored_parameters;
-  ignored += ignored.empty() ? "reason" : ", reason";
+  call_of(request).add_ignored("reason");
+}
+
+// Such an extend shortens a longer lease.
+void note_default_length(const http::Request& request, const Topic& topic, const Settlement& how) {
+  if (how.mode != SettleMode::extend || how.visibility) return;
+  call_of(request).add_notice(cat("without visibility, an extend sets the lease to the topic's ",
+                                  format_duration(broker::lease_length(topic, std::nullopt)),
+                                  ", even if it was longer"));
 }
 
 // Returns the end of a lease that is extended from now on, or nullopt for any other mode.
@@ -220,6 +227,7 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
   if (row == nullptr) co_return topic_not_found_response();
   drop_late_if_ordered(row->topic, batch.how);
   drop_unknown_reason(context, request, batch.how);
+  note_default_length(request, row->topic, batch.how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, batch.how);
   HandleList list;
   list.handles.reserve(batch.handles.size());
@@ -311,6 +319,7 @@ Task<http::Response> ack(Context& context, http::Request request) {
   if (row == nullptr) co_return topic_not_found_response();
   drop_late_if_ordered(row->topic, how);
   drop_unknown_reason(context, request, how);
+  note_default_length(request, row->topic, how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, how);
   auto settled =
       co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, how);

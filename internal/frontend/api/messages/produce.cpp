@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <span>
 
+#include "internal/core/model/queues/fairness.h"
 #include "internal/frontend/api/messages/batch.h"
 #include "internal/frontend/api/messages/destination.h"
 #include "internal/frontend/api/messages/origins.h"
@@ -11,6 +12,7 @@
 #include "internal/messages/formats/salvaged.h"
 #include "internal/security/rights.h"
 #include "pkg/base/text.h"
+#include "pkg/http/ascii.h"
 #include "pkg/json/writer.h"
 #include "pkg/reasons/reasons.h"
 
@@ -102,6 +104,31 @@ std::string accepted_body(const Destination& to, const Records& records) {
 
 // On a topic with a window, it stands in for deduplication_id.
 constexpr std::string_view kIdempotencyKeyHeader = "Idempotency-Key";
+
+// Names the parts of an accepted request that have no effect in its topic.
+void note_unused_parts(const http::Request& request, const Topic& topic, bool is_prioritized) {
+  const Call& call = call_of(request);
+  if (!topic.ordering.deduplicates() && request.headers.get(kIdempotencyKeyHeader)) {
+    call.add_ignored(kIdempotencyKeyHeader);
+    call.add_notice(
+        "Idempotency-Key has no effect, because the topic has no deduplication window: send the "
+        "same X-Narad-Message-Id with each attempt, so that workers can recognize a repeat");
+  }
+  // A child may be fair.
+  if (is_prioritized && !topic.fair && topic.children.empty())
+    call.add_notice("priority has no effect, because the topic is not fair");
+  if (!call.ignored_parameters.empty() && http::Query(request.query()).count("id") > 0) {
+    call.add_notice(
+        "id in the query has no effect: send a UUID in X-Narad-Message-Id, or as id in each "
+        "message of a batch");
+  }
+}
+
+bool has_priority(const BatchRecord& record) {
+  return std::ranges::any_of(record.headers, [](const MessageHeader& header) {
+    return http::equal_ignoring_case(header.name, kPriorityHeader);
+  });
+}
 
 // The two failures after which a client must repeat the request with the same ids have a `code`.
 http::Response accept_failed(LogSink& log, const Destination& to, const Error& error) {
@@ -221,6 +248,7 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
     co_return http::error_response(
         400, "a batch takes no Idempotency-Key: set deduplication_id on each message");
   }
+  note_unused_parts(request, to.value().row->topic, std::ranges::any_of(*records, has_priority));
   const auto accepted = co_await accept(context, to.value(), *records, now);
   if (!accepted) co_return accept_failed(log, to.value(), accepted.error());
   co_return http::json_response(202, accepted_body(to.value(), *records));
@@ -305,6 +333,7 @@ Task<http::Response> produce(Context& context, http::Request request) {
     const auto admitted = co_await admit_delayed(context, to.value(), {&record, 1});
     if (!admitted) co_return fail(log, "produce", admitted.error());
   }
+  note_unused_parts(request, to.value().row->topic, has_priority(record));
   const auto accepted = co_await accept(context, to.value(), {&record, 1}, now);
   if (!accepted) co_return accept_failed(log, to.value(), accepted.error());
   http::Response response = http::empty_response(202);

@@ -41,6 +41,44 @@ TEST(QueueFields, SingleProduce_KeepsHeadersAndTheDelayAndReturnsTheId) {
   EXPECT_GT(f.attributes(0).delay->due, f.broker.produced[0]->accepted_at.plus(30'000));
 }
 
+TEST(QueueFields, PartsOfAProduceWithoutAnEffect_GetANotice) {
+  QueueFixture f;
+  const auto notice = [&f](const std::string& query) {
+    return std::string(f.produce(query).headers.get("X-Narad-Notice").value_or("none"));
+  };
+  EXPECT_EQ(notice("?key=k"), "none");
+  EXPECT_THAT(notice("?priority=1"), HasSubstr("the topic is not fair"));
+  EXPECT_THAT(notice("?id=7"), HasSubstr("send a UUID in X-Narad-Message-Id"));
+  f.headers["Idempotency-Key"] = "7";
+  EXPECT_THAT(notice(""), HasSubstr("no deduplication window"));
+  EXPECT_EQ(f.produce("").headers.get("X-Narad-Ignored-Parameters"), "Idempotency-Key");
+}
+
+TEST(QueueFields, ExtendWithoutALength_GetsANotice) {
+  QueueFixture f;
+  const std::string extend = "/v1/topics/jobs/ack?receipt_handle=0:1:2&mode=extend";
+  EXPECT_THAT(f.post(extend).headers.get("X-Narad-Notice").value_or(""), HasSubstr("topic's 30s"));
+  EXPECT_FALSE(f.post(extend + "&visibility=1h").headers.get("X-Narad-Notice"));
+}
+
+TEST(QueueFields, Late_MayBeCapitalizedAndIsIgnoredByANack) {
+  QueueFixture f;
+  const std::string settle = "/v1/topics/jobs/ack?receipt_handle=0:1:2&late=True";
+  EXPECT_EQ(f.post(settle).status, 204);
+  EXPECT_TRUE(f.broker.settled_late);
+  EXPECT_EQ(f.post(settle + "&mode=nack").status, 204);
+  EXPECT_FALSE(f.broker.settled_late);
+}
+
+TEST(QueueFields, LongOrInvalidReasonInABatch_RefusesNoSettlement) {
+  QueueFixture f(kCausesFeatureLevel);
+  for (const std::string& reason :
+       {std::string(100'000, 'x'), std::string("caf\xe9"), std::string(R"(caf\udce9 \u0000)")}) {
+    const std::string body = cat(R"({"mode":"nack","handles":["0:1:2"],"reason":")", reason, "\"}");
+    EXPECT_THAT(f.post("/v1/topics/jobs/ack:batch", body).body, HasSubstr(R"("status":204)"));
+  }
+}
+
 TEST(QueueFields, AllBatchFormats_CarryHeadersDelaysAndIds) {
   QueueFixture f;
   const std::string fields =
@@ -202,7 +240,7 @@ TEST(QueueFields, SettleOptions_AreRefusedWithTheWrongMode) {
   QueueFixture f;
   const std::string base = "/v1/topics/jobs/ack?receipt_handle=0:0:1&";
   for (const char* query :
-       {"mode=reject&delay=1s", "visibility=1s", "mode=nack&late=true", "mode=reject&extend=0",
+       {"mode=reject&delay=1s", "visibility=1s", "mode=reject&extend=0",
         "mode=extend&visibility=13h", "mode=extend&visibility=0s", "mode=drop", "reason=failed"}) {
     EXPECT_EQ(f.post(base + query).status, 400) << query;
   }

@@ -3,6 +3,7 @@
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/topics/fanout.h"
+#include "internal/frontend/api/topics/retry_settings.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "pkg/base/text.h"
 
@@ -40,7 +41,8 @@ Task<std::vector<ChildLag>> lag_of_children(Context& context, metastore::ViewPtr
   co_return co_await context.fanout->lag(std::move(view), std::move(parent));
 }
 
-Task<http::Response> create_child(Context& context, const Call& call, metastore::ChildSpec spec) {
+Task<http::Response> create_child(Context& context, const Call& call, metastore::ChildSpec spec,
+                                  bool names_keep_acked) {
   constexpr std::string_view kOp = "create topic";
   if (auto refusal = co_await catch_up(context, call, kOp)) co_return std::move(*refusal);
   const metastore::ViewPtr view = context.broker.view();
@@ -54,7 +56,8 @@ Task<http::Response> create_child(Context& context, const Call& call, metastore:
   if (auto refusal = co_await check_level(context)) co_return std::move(*refusal);
   const auto child = co_await context.broker.create_child(std::move(spec));
   if (!child) co_return fail_write(context, call, kOp, child.error());
-  co_return http::json_response(201, topic_body(child.value()));
+  const ChangeReport report{surprises_of(nullptr, child.value(), names_keep_acked)};
+  co_return http::json_response(201, topic_body(child.value(), report));
 }
 
 Task<http::Response> attach_child(Context& context, http::Request request) {

@@ -50,6 +50,26 @@ Task<std::optional<http::Response>> refuse_retries(Context& context, const Call&
   co_return co_await refuse_below_level(context, level);
 }
 
+std::vector<std::string> surprises_of(const Topic* before, const Topic& after,
+                                      bool names_keep_acked) {
+  std::vector<std::string> warnings;
+  const Backoff backoff = after.backoff();
+  if (backoff.percent == 0 && backoff.max_ms > backoff.first_ms &&
+      (before == nullptr || before->backoff() != backoff)) {
+    warnings.push_back(cat("the backoff stays at ",
+                           format_duration(std::chrono::milliseconds(backoff.first_ms)),
+                           " and never reaches its maximum, because it has no multiplier: set "
+                           "redelivery_backoff_multiplier"));
+  }
+  if (after.retention_ms == 0 && after.keep_acked == 0 && !names_keep_acked && !after.tiered() &&
+      (before == nullptr || before->retention_ms != 0)) {
+    warnings.emplace_back(
+        "acked messages are kept forever too, so the topic only grows: for a job queue, set "
+        "keep_acked_ms to a time");
+  }
+  return warnings;
+}
+
 void write_retry_fields(json::Writer& w, const Topic& topic,
                         std::span<const std::string> warnings) {
   if (topic.redelivery_backoff_ms != 0)

@@ -5,6 +5,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "internal/cluster/metastore/command.h"
 #include "pkg/async/task.h"
@@ -25,6 +26,11 @@ Task<std::optional<http::Response>> refuse_retries(Context& context, const Call&
 
 // Adds the settings that are turned on to an open topic object, and a warning if retention would
 // delete a message before its retries have ended.
+// Returns the warnings for a topic that was just created or changed, about settings that often do
+// not do what their user expects. `before` is null for a new topic.
+std::vector<std::string> surprises_of(const Topic* before, const Topic& after,
+                                      bool names_keep_acked);
+
 // `warnings` are added to those about the backoff.
 void write_retry_fields(json::Writer& w, const Topic& topic, std::span<const std::string> warnings);
 

@@ -39,6 +39,16 @@ TEST(KeepAcked, NewTopic_FollowsItsRetentionUnlessThatIsForeverOrTheRequestSaysO
   EXPECT_EQ(f.kept("off"), 0);
 }
 
+TEST(Surprises, RetentionOfForeverOrAMaximumWithoutAMultiplier_AreWarnedOfOnce) {
+  SpaceFixture f;
+  EXPECT_THAT(f.create("t", R"(,"retention_ms":-1)").body, HasSubstr("kept forever too"));
+  EXPECT_THAT(f.changed(R"({"redelivery_backoff_ms":10000,"redelivery_backoff_max_ms":60000})"),
+              AllOf(HasSubstr("the backoff stays at 10s"), Not(HasSubstr("kept forever"))));
+  EXPECT_THAT(f.changed(R"({"visibility_timeout_ms":5000})"), Not(HasSubstr("warnings")));
+  EXPECT_THAT(f.create("archive", R"(,"retention_ms":-1,"keep_acked_ms":null)").body,
+              Not(HasSubstr("warnings")));
+}
+
 TEST(KeepAcked, TieredTopic_GetsNoDefaultAndInheritsNothingBeyondItsRetention) {
   const SpaceFixture f;
   metastore::TopicSpec spec;

@@ -123,12 +123,19 @@ bool needs_rehearsal(const Context& context, const TopicChange& change) {
   return steps > 1 && !lacks_store;
 }
 
+void add_surprises(ChangeReport& report, const Topic& before, const Topic& after,
+                   const TopicChange& change) {
+  for (std::string& warning : surprises_of(&before, after, change.names_keep_acked))
+    report.warnings.push_back(std::move(warning));
+}
+
 Task<http::Response> preview_change(Context& context, metastore::TopicRowPtr old,
                                     TopicChange change, std::optional<NewSchema> schema) {
   const Result<Topic> changed = co_await rehearse_change(context, old->topic.name, change, schema);
   if (!changed) co_return fail(context.env.log, "alter topic", changed.error());
   ChangeReport report = co_await report_retention(context, old, change.settings.retention_ms, true);
   report.dry_run = true;
+  add_surprises(report, old->topic, changed.value(), change);
   co_return http::json_response(200, topic_body(changed.value(), report));
 }
 
@@ -157,6 +164,7 @@ Task<http::Response> apply_change(Context& context, const Call& call, metastore:
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* row = view->topics.find(name);
   if (row == nullptr) co_return topic_not_found_response();
+  add_surprises(report.value(), old->topic, row->topic, change);
   co_return http::json_response(200, topic_body(row->topic, report.value()));
 }
 
@@ -231,11 +239,13 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   if (!replica && !names_keep_acked)
     settings.keep_acked = default_keep_acked(context.options, *context.broker.view(), settings);
   if (!spec.value().link.parent.empty()) {
-    co_return co_await create_child(context, call, std::move(spec.value()));
+    co_return co_await create_child(context, call, std::move(spec.value()),
+                                    names_keep_acked || replica);
   }
   auto topic = co_await context.broker.create_topic(std::move(settings));
   if (!topic) co_return fail_write(context, call, "create topic", topic.error());
-  co_return http::json_response(201, topic_body(topic.value()));
+  const ChangeReport report{surprises_of(nullptr, topic.value(), names_keep_acked)};
+  co_return http::json_response(201, topic_body(topic.value(), report));
 }
 
 Task<http::Response> list_topics(Context& context, http::Request request) {
@@ -316,6 +326,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
   const metastore::TopicRowPtr old = before->topics.get(name);
   if (old == nullptr) co_return topic_not_found_response();
+  change.names_keep_acked = change.settings.keep_acked.has_value();
   keep_archive(old->topic, change.settings);
   call.details = describe_patch(old->topic, change.settings);
   if (change.growth.partitions)

@@ -153,7 +153,8 @@ def test_error_has_its_code_without_the_header_that_asks_for_it(node, key):
 
 def test_short_poll_with_120000_messages_in_flight(node, queue):
     topic, binary = f"/v1/topics/{queue.name}", "application/vnd.narad.batch"
-    batch = b"NRB1" + struct.pack("<I", 10_000) + (struct.pack("<II", 0, 1) + b"m") * 10_000
+    # One group alone gets only nine tenths of the leases.
+    batch = b"NRB1" + struct.pack("<I", 10_000) + b"".join(struct.pack("<II", 1, 1) + key + b"m" for key in (b"a", b"b")) * 5_000
     for number in range(12):
         node.call("POST", f"{topic}/produce:batch?partition={number % 3}", batch, {"Content-Type": binary})
     queue.wait_for_counts(visible=120_000)

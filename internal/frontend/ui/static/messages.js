@@ -237,7 +237,7 @@ export class MessageList {
     const messages = source.data ? source.data.messages : [];
     const isNarrowed = Boolean(this.filter.state || this.filter.partition);
     return panel({id: 'messages', title: 'Unsettled messages', tools}, h('div', {class: 'stack'},
-      !id && [conditionForm(this.topic), selectionLine({user, topic: this.topic, report: this.report, causes, messages, isNarrowed})],
+      !id && [conditionForm(this.topic), selectionLine({user, topic, report: this.report, causes, messages, isNarrowed})],
       h('div', {key: 'bar', class: 'bar'}, hasQueueControl(user) && this.actions(user, messages), this.pager(source)),
       readFailure('the messages', source),
       source.data ? this.rows(user, source.data) : !source.error && empty('Loading…')));

@@ -1,4 +1,4 @@
-// The dialogs that publish a message and purge a topic.
+// The dialogs that publish a message, purge a topic and discard some of its messages.
 import {request} from './api.js';
 import {confirm} from './dialog.js';
 import {h} from './dom.js';
@@ -11,6 +11,8 @@ import {topicPath} from './sources.js';
 import {note} from './widgets.js';
 
 const OBSTACLES_NAMED_MAX = 5;
+// A discard reads every unsettled message.
+const DISCARD_TIMEOUT_MS = 3600000;
 
 /**
  * Parses lines of the form "name: value".
@@ -107,4 +109,31 @@ export function purge(topic, report) {
     }
   });
   countMessages().then(draw);
+}
+
+/** @param {string} topic @param {Record<string, string>} conditions @param {Report} report */
+export function discard(topic, conditions, report) {
+  /** @type {(more: Record<string, string>) => Promise<Purge>} */
+  const send = async more => {
+    const query = new URLSearchParams({...conditions, ...more});
+    return (await request('POST', `${topicPath(topic)}/discard?${query}`, undefined, DISCARD_TIMEOUT_MS)).data;
+  };
+  /** @type {Purge | undefined} */
+  let dryRun;
+  let failure = '';
+  const body = () => {
+    if (!dryRun) return failure ? note('bad', `Could not count the messages: ${failure}.`) : h('p', null, 'Counting the messages…');
+    return h('div', {class: 'stack'},
+      h('p', null, 'This settles ', dryRun.complete ? '' : 'at least ', h('strong', null, counted(dryRun.messages, 'message')),
+        ', and any others that match before you confirm. No consumer gets them. It cannot be undone.'),
+      !dryRun.complete && note('warn', `Not all messages can be reached: ${obstacleList(dryRun.obstacles)}`));
+  };
+  const ready = () => dryRun !== undefined;
+  const title = `Discard the matching messages of ${topic}?`;
+  const draw = confirm({title, verb: 'Discard', dangerous: true, check: 'the messages', body, ready}, async () => {
+    const done = await send({});
+    const left = done.complete ? '' : ` Others may be left: ${obstacleList(done.obstacles)}`;
+    report(done.complete ? 'good' : 'warn', `Discarded ${counted(done.messages, 'message')}.${left}`);
+  });
+  send({dry_run: 'true'}).then(found => (dryRun = found), error => (failure = error.message)).then(draw);
 }

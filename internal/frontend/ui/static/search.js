@@ -2,8 +2,9 @@
 import {causeText} from './causes.js';
 import {h} from './dom.js';
 import {count, counted} from './format.js';
+import {discard} from './queue-actions.js';
 import {returnCause, startRedrive} from './redrives.js';
-import {hasCauses, may, mayRedrive} from './rights.js';
+import {hasCauses, may, mayDiscard, mayRedrive} from './rights.js';
 import {address, currentRoute} from './route.js';
 import {button, muted} from './widgets.js';
 
@@ -40,10 +41,11 @@ export function conditionForm(topic) {
 }
 
 /**
- * Names the conditions, and offers to send their messages back, unless the list shows only one state or partition.
- * @param {{user: WhoAmI, topic: string, report: Report, causes: Cause[], messages: PeekedMessage[], isNarrowed: boolean}} about
+ * Names the conditions, and offers to send back or discard their messages, unless the list shows only one state or partition.
+ * @param {{user: WhoAmI, topic: Topic, report: Report, causes: Cause[], messages: PeekedMessage[], isNarrowed: boolean}} about
  */
-export function selectionLine({user, topic, report, causes, messages, isNarrowed}) {
+export function selectionLine({user, topic: settings, report, causes, messages, isNarrowed}) {
+  const topic = settings.name;
   const conditions = currentConditions();
   const {cause: id, ...others} = conditions;
   const cause = causes.find(one => one.id === id);
@@ -60,5 +62,7 @@ export function selectionLine({user, topic, report, causes, messages, isNarrowed
     redrives && (isWholeCause && cause.returnable > 0 && may(user, 'produce', cause.source)
       ? button(`Send ${count(cause.returnable)} back to ${cause.source}`, () => returnCause(topic, cause, report), {class: 'primary'})
       : messages.some(m => m.state === 'ready' && m.dead_letter) &&
-        button('Redrive these…', () => startRedrive(topic, report, {conditions}))));
+        button('Redrive these…', () => startRedrive(topic, report, {conditions}))),
+    mayDiscard(user, settings) && !isNarrowed && messages.length > 0 &&
+      button('Discard these…', () => discard(topic, conditions, report)));
 }

@@ -6,19 +6,57 @@ import {field, invalid, textInput, textOf} from './form.js';
 import {counted} from './format.js';
 import {relations} from './marks.js';
 import {showOutcome} from './outcome.js';
-import {patternsOf} from './rights.js';
+import {LEVEL, patternsOf} from './rights.js';
 import {go} from './route.js';
 import {SettingsForm} from './settings.js';
 import {refreshTopics, topicPath} from './sources.js';
 import {note} from './widgets.js';
 
+const HOUR_MS = 3600000;
+const JOBS_ABOUT = 'A job queue: keep jobs until they are done, deliver each up to ten times with a growing backoff, and then move ' +
+  'it to NAME-dead. The settings below override that.';
+
+/** @param {string} name */
+function exists(name) {
+  return request('GET', topicPath(name)).then(() => true, () => false);
+}
+
+/**
+ * Creates the dead-letter topic unless it exists, and returns the settings of the job queue.
+ * These are the choices of `narad topic add --jobs`.
+ * @param {string} name
+ * @param {Record<string, any>} given
+ */
+async function prepareJobQueue(name, given) {
+  if (await exists(name)) throw invalid(`the topic ${name} exists`);
+  const {redelivery_backoff_ms: first = 1000} = given;
+  /** @type {Record<string, any>} */
+  const settings = {
+    retention_ms: -1, keep_acked_ms: HOUR_MS, redelivery_backoff_ms: first,
+    ...(first > 0 && {redelivery_backoff_multiplier: 3, redelivery_backoff_max_ms: Math.max(first, HOUR_MS)}),
+    ...(given.max_deliveries !== 0 && {max_deliveries: 10, dead_letter_topic: `${name}-dead`}),
+    ...given,
+  };
+  const {dead_letter_topic: dead} = settings;
+  if (dead && !await exists(dead)) {
+    const shared = ['retention_ms', 'keep_acked_ms', 'replication_factor', 'min_in_sync'].map(key => [key, settings[key]]);
+    await request('POST', '/v1/topics', {name: dead, partitions: 1, ...Object.fromEntries(shared)});
+  }
+  return settings;
+}
+
 /** @param {Page} page */
 export function createTopic({user, sources}) {
   const settings = new SettingsForm(user);
   const hint = user.admin ? 'letters, digits and . _ -' : `you may create ${patternsOf(user, 'create').join(', ')}`;
-  const fields = h('div', {class: 'stack'}, field('Name', hint, textInput('name', {required: true, autofocus: true})), settings.fields());
+  const fields = h('div', {class: 'stack'},
+    field('Name', hint, textInput('name', {required: true, autofocus: true})),
+    user.feature_level >= LEVEL.freeing && h('label', {class: 'choice'}, h('input', {type: 'checkbox', name: 'jobs'}), JOBS_ABOUT),
+    settings.fields());
   confirm({title: 'New topic', verb: 'Create topic', check: 'the queues', wide: true, body: () => fields}, async form => {
-    const {data} = await request('POST', '/v1/topics', {name: textOf(form, 'name'), ...settings.changes(form)});
+    const name = textOf(form, 'name');
+    const given = settings.changes(form);
+    const {data} = await request('POST', '/v1/topics', {name, ...(form.has('jobs') ? await prepareJobQueue(name, given) : given)});
     refreshTopics(sources);
     go('topics', data.name);
     showOutcome('good', `Created ${data.name}.`, data.warnings);

@@ -295,6 +295,32 @@ function addQueueSteps(helpers) {
     await browser.shows('#causes', 'orphaned 1 pay rejected');
   });
 
+  step('a discard of a cause counts first, and leaves the other messages', async () => {
+    await produce('pay-dead', [message('kept')]);
+    await browser.click('#causes a', 'orphaned');
+    await browser.click('#selection button', 'Discard these…');
+    await browser.shows('dialog[open]', 'This settles 1 message,');
+    await save('discard');
+    await confirm('Discard');
+    await browser.shows('#outcome', 'Discarded 1 message.');
+    assert.equal((await peek('pay-dead')).length, 1);
+  });
+
+  step('a new job queue gets its dead-letter topic', async () => {
+    await browser.click('.top a', 'Queues');
+    await browser.click('#topics button', 'New topic…');
+    await browser.press('print');
+    await browser.click('dialog[open] [name=jobs]');
+    await save('new-job-queue');
+    await confirm('Create topic');
+    await browser.shows('#outcome', 'Created print.');
+    const [queue, dead] = [await api('GET', 'print'), await api('GET', 'print-dead')];
+    assert.deepEqual([queue.dead_letter_topic, queue.max_deliveries, queue.redelivery_backoff_multiplier], ['print-dead', 10, 3]);
+    for (const topic of [queue, dead]) assert.deepEqual([topic.retention_ms, topic.keep_acked_ms], [0, 3600000]);
+    await browser.click('.top a', 'Queues');
+    for (const name of ['print', 'print-dead']) await api('DELETE', name);
+  }, /print.* 404 /);
+
   step('a user is offered only what its grants allow', async () => {
     await switchUser(WORKER.username, WORKER.password);
     for (const [topic, offered] of [

@@ -318,7 +318,7 @@ void StoredLeases::seal() {
   write_outdated();
   store_all();
   if (table_.stored_leases() > 0) phase_ = Phase::sealed_final;
-  if (phase_ == Phase::sealed_final || blocked_until_ || !state_.reasons.empty())
+  if (phase_ == Phase::sealed_final || blocked_until_ || state_.reasons.was_used())
     journal_.rewrite();
   check_invariants();
 }

@@ -74,6 +74,9 @@ void FreeingWatch::look(node::Node& node, const sim::SimFs& disk, const metastor
     if (gone > log.gone_below) {
       Removal removal{
           now, {open->id.partition.value(), number_of(gone)}, number_of(log.local_from)};
+      for (const auto& [first, own] : log.stand_ins) {
+        if (own >= log.local_from) removal.local_stand_ins.insert(number_of(first));
+      }
       std::erase_if(log.stand_ins, [gone](const auto& item) { return item.second < gone; });
       for (const auto& [first, own] : log.stand_ins) removal.stragglers.insert(number_of(first));
       removals_[to_hex16(open->incarnation.value())].push_back(std::move(removal));

@@ -79,6 +79,7 @@ struct Removal {
   std::vector<std::string> unsafe_copies = {};
   std::set<std::int64_t> unsafe_stand_ins = {};  // the same for stand-ins, by offset
   std::set<std::int64_t> stragglers = {};        // the earlier offsets whose stand-ins it has
+  std::set<std::int64_t> local_stand_ins = {};   // those whose stand-ins were not only in the store
 };
 
 // A time at which a fault can excuse a broken promise.

@@ -27,7 +27,11 @@ constexpr std::string_view kFindingsOfFaults[] = {"slow_node",       "server_err
 // Returns why finished work has not left the topic.
 Task<std::string> why_not_freed(Cluster& cluster, Client& client, Queue& queue) {
   const Settings& settings = queue.settings();
-  if (settings.window > 30s) co_return "";
+  // After a wrong clock, a single node may wait for a day, and keeps the records of a window whose
+  // commit times are ahead.
+  const bool had_wrong_clock =
+      std::ranges::count(cluster.judge.incidents, kLoneWrongClock, &Incident::cause) > 0;
+  if (settings.window > (had_wrong_clock ? 0s : 30s)) co_return "";
   if (settings.keep_acked && *settings.keep_acked <= 5s) {
     const std::string why = why_it_keeps_space(cluster, queue);
     if (why.empty() || queue.doubts() == 0) co_return why;
@@ -38,9 +42,7 @@ Task<std::string> why_not_freed(Cluster& cluster, Client& client, Queue& queue) 
   }
   if (settings.retention == kLong || settings.keep_acked.value_or(0s) > settings.retention)
     co_return "";
-  // After a wrong clock, a single node may wait for a day.
-  if (std::ranges::count(cluster.judge.incidents, kLoneWrongClock, &Incident::cause) > 0)
-    co_return "";
+  if (had_wrong_clock) co_return "";
   const std::vector<Job*> jobs = queue.all();
   for (const Job* job : jobs | std::views::reverse) {
     if (!job->place) continue;

@@ -29,7 +29,8 @@ Time Queue::kept_for(const Job& job, const Removal& removal) const {
   const bool is_done =
       job.ending != Ending::none || job.may_be_carried || job.may_vanish || may_die(job);
   if (!is_done) return least_retention_;
-  const bool is_local = job.place->offset >= removal.local_from;
+  const bool is_local = job.place->offset >= removal.local_from ||
+                        removal.local_stand_ins.contains(job.place->offset);
   const bool is_short =
       lacked_space(judge_, removal.at) || (has_had_size_limit_ && (is_local || may_be_full()));
   return std::min(least_retention_, std::max(least_window_, is_short ? 0s : least_kept_));

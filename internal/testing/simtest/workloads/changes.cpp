@@ -11,9 +11,29 @@ using namespace std::chrono_literals;
 
 Task<void> Family::remove(Queue& queue) {
   Job* job = pick(queue, [&](const Job& each) { return queue.is_steady(each); });
-  if (job != nullptr)
-    queue.deleted(
-        *job, co_await client_.insist({"DELETE", cat(path(queue), "/messages/", job->content.id)}));
+  if (job == nullptr) co_return;
+  // Only a long payload is that of one job alone.
+  constexpr std::size_t kDistinctBytes = 24;
+  if (job->content.bytes > kDistinctBytes && !cluster_.judge.carries && chance(50))
+    co_return co_await discard(queue, *job, job->content.payload().substr(1, kDistinctBytes));
+  queue.deleted(
+      *job, co_await client_.insist({"DELETE", cat(path(queue), "/messages/", job->content.id)}));
+}
+
+// The model then expects that job to be gone, and all others to stay.
+Task<void> Family::discard(Queue& queue, Job& job, std::string text) {
+  const Request request{"POST", cat(path(queue), "/discard?contains=", text)};
+  for (Patience patience(cluster_, kSettlingTime);;) {
+    Reply reply = co_await client_.insist(request);
+    if (reply.status == 200 && reply.body["complete"].is_true()) {
+      cluster_.judge.reach.hit("seen: a discard");
+      reply.status = 204;
+      co_return queue.deleted(job, reply);
+    }
+    if (!co_await patience.again())
+      co_await client_.give_up(
+          cat("no progress: a discard of ", queue.name(), " gets ", reply.text));
+  }
 }
 
 Task<void> Family::reschedule_job(Queue& queue, Job& job, Time delay) {

@@ -35,7 +35,7 @@ std::span<const Family::Operation> Family::operations() {
       {"flow", 4, &Family::flow, {}},
       {"repeat", 10, &Family::repeat, {}},
       {"fill", 5, &Family::fill, {}},
-      {"delete", 20, &Family::remove, {"DELETE /messages/{id}"}},
+      {"delete", 20, &Family::remove, {"DELETE /messages/{id}", "POST /discard"}},
       {"reschedule", 40, &Family::reschedule, {"POST /messages/{id}/reschedule"}, false, 6},
       {"purge", 5, &Family::purge, {"POST /purge"}},
       {"redrive",

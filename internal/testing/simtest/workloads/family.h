@@ -152,6 +152,7 @@ class Family {
   Task<void> remove(Queue& queue);
   Task<void> reschedule(Queue& queue);
   Task<void> reschedule_job(Queue& queue, Job& job, Time delay);
+  Task<void> discard(Queue& queue, Job& job, std::string text);
   Task<void> purge(Queue& queue);
   Task<void> redrive(Queue& queue);
 

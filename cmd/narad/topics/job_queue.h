@@ -1,0 +1,23 @@
+#pragma once
+// What `topic add --jobs` adds to the creation of a topic: the settings of a job queue, and its
+// dead-letter topic. The status page makes the same choices in topic-actions.js.
+#include <string>
+
+#include "cmd/narad/common/session.h"
+
+namespace narad::cli {
+
+// Returns the arguments with the settings of a job queue for the flags that were not given.
+Result<Arguments> with_job_settings(Arguments args);
+
+// The session of these two has those arguments.
+//
+// Returns whether an earlier run has created the topic. Fails if it exists with other settings.
+Task<Result<bool>> is_job_queue_complete(Session& s);
+// Creates the dead-letter topic, unless it exists or the queue has none.
+Task<Result<void>> add_dead_letter_topic(Session& s);
+
+// Describes the queue and its dead-letter topic as they are now.
+Task<std::string> job_queue_note(Session& s);
+
+}  // namespace narad::cli

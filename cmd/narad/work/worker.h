@@ -1,0 +1,83 @@
+#pragma once
+// Worker leases messages while it has free places, and carries out the steps that each one's
+// JobLife names. It reaches the outside only through Env and its two interfaces, so tests simulate
+// it. It stores nothing: if it dies, its leases run out.
+#include <functional>
+#include <memory>
+#include <set>
+#include <string>
+
+#include "cmd/narad/messages/queue_end.h"
+#include "cmd/narad/work/job_life.h"
+#include "cmd/narad/work/job_runner.h"
+#include "cmd/narad/work/job_source.h"
+#include "pkg/async/task_group.h"
+
+namespace narad::cli::work {
+
+struct WorkerOptions {
+  std::size_t concurrency = 1;
+  Nanos visibility = std::chrono::seconds(30);
+  Nanos job_timeout = std::chrono::hours(1);  // 0: none
+  Nanos grace = std::chrono::seconds(20);
+  Nanos snooze = std::chrono::seconds(30);
+  std::uint64_t count = 0;  // of the jobs after which it ends; 0: no limit
+  bool until_empty = false;
+};
+
+class Worker {
+ public:
+  // Gets each line without its end. It must not block.
+  using Log = std::function<void(std::string_view)>;
+  // The references must outlive the worker.
+  Worker(Env& env, WorkerOptions options, JobSource& source, JobRunner& runner, Log log);
+
+  // Returns once no job runs and no message is leased. Fails if the worker could not go on, or if a
+  // settlement was not answered.
+  Task<Result<void>> run();
+  // The first call ends the leasing, and starts the grace. The second one ends the grace.
+  void request_stop();
+
+ private:
+  struct Held;
+  using HeldPtr = std::shared_ptr<Held>;
+
+  Task<Result<void>> read_topic();
+  Task<Result<void>> lease_until_done();
+  std::size_t free_places() const;
+  // Returns whether the end of the queue is reached.
+  Task<Result<bool>> poll();
+  // Waits before the next attempt, or returns the error if there must be none.
+  Task<Result<void>> outlast(Error error);
+  Task<void> pause(Nanos time);
+  // Logs a trouble only once in a row.
+  void note_trouble(std::string text);
+  void stop_within(Nanos grace);
+
+  Task<void> see_through(HeldPtr held);
+  Task<void> run_job(HeldPtr held);
+  Task<void> renew(HeldPtr held);
+  // Repeats the settlement until it is answered. Returns the words for the log.
+  Task<std::string> settle(std::string handle, Verdict verdict);
+
+  Env& env_;
+  const WorkerOptions options_;
+  JobSource& source_;
+  JobRunner& runner_;
+  const Log log_;
+  JobLimits limits_;
+  std::set<std::pair<std::uint64_t, HeldPtr>> held_;  // in the order of their arrival
+  std::uint64_t leased_ = 0, unstarted_ = 0, unanswered_ = 0;
+  std::optional<Nanos> stop_at_;  // the end of the grace
+  bool was_interrupted_ = false;
+  std::optional<Error> failure_;
+  bool must_pause_ = false;  // a job could not be started
+  bool has_consumed_ = false;
+  std::optional<Nanos> refused_since_;
+  std::string trouble_, limits_reached_;
+  QueueEnd end_;
+  Event changed_;
+  TaskGroup tasks_;
+};
+
+}  // namespace narad::cli::work
