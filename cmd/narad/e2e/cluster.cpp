@@ -84,7 +84,7 @@ Cluster::Cluster(ClusterOptions options) : options_(std::move(options)) {
   const std::size_t count = options_.nodes;
   const std::vector<std::uint16_t> all = ports(count);
   cluster_ports_.assign(all.begin(), all.begin() + static_cast<std::ptrdiff_t>(count));
-  for (std::size_t i = 0; i < count; ++i) peers_ += cat(i == 0 ? "" : ",", peer(i));
+  for (std::size_t i = 0; count > 1 && i < count; ++i) peers_ += cat(i == 0 ? "" : ",", peer(i));
   if (options_.through_relay && options_.network == nullptr) {
     std::vector<Relay::Route> routes;
     for (const auto port : cluster_ports_) routes.push_back({kLoopbackRelay, "127.0.0.1", port});

@@ -246,17 +246,18 @@ class WorkerOnACluster : public WorkerProcess {
     EXPECT_TRUE(soon([&] { return can_lose_a_node(cluster_, "jobs"); }, 120s, 50ms));
     auto worker =
         start_worker(cat("--concurrency 6 --visibility 6s -s ", url(0), ',', url(1), ',', url(2)),
-                     "echo $(cat) >>started; until [ -e go ]; do sleep 0.2; done; echo >>finished");
+                     "n=$(cat); echo $n >>started; until [ -e go ]; do sleep 0.2; done; "
+                     "echo $n >>finished");
     EXPECT_TRUE(gets_lines("started", 6));
     return worker;
   }
-  void expect_each_job_once(Child& worker) {
+  void finish_twelve_jobs(Child& worker) {
     write_text(directory_ / "go", "");
     output_of(cat("seq 7 12 | narad pub jobs --lines -s ", url(1)));
-    ASSERT_TRUE(gets_lines("finished", 12)) << worker.err();
+    ASSERT_TRUE(soon([&] { return sh("sort -u finished | wc -l").out == "12\n"; }, 60s, 50ms))
+        << worker.err();
     worker.signal(SIGTERM);
     EXPECT_EQ(exit_of(worker), 0) << worker.err();
-    EXPECT_EQ(output_of("sort -n started | xargs"), "1 2 3 4 5 6 7 8 9 10 11 12\n") << worker.err();
     EXPECT_EQ(output_of(cat("narad topic peek jobs -o jsonl -s ", url(1))), "");
   }
   bool accepts_messages() {
@@ -265,11 +266,12 @@ class WorkerOnACluster : public WorkerProcess {
   }
 };
 
-TEST_F(WorkerOnACluster, ItsNodeIsKilled_ItChangesNodesAndRunsEachJobOnce) {
+// A job may run twice, because the newest leases of an unordered topic end with their owner.
+TEST_F(WorkerOnACluster, ItsNodeIsKilled_ItChangesNodesAndFinishesEachJob) {
   const auto worker = start_six_jobs();
   cluster_.node(0).kill9();
   ASSERT_TRUE(accepts_messages());
-  expect_each_job_once(*worker);
+  finish_twelve_jobs(*worker);
 }
 
 TEST_F(WorkerOnACluster, AllNodesRestartWhileTheJobsEnd_EachJobRunsOnce) {
@@ -280,7 +282,8 @@ TEST_F(WorkerOnACluster, AllNodesRestartWhileTheJobsEnd_EachJobRunsOnce) {
   ASSERT_TRUE(gets_lines("finished", 6));
   ASSERT_TRUE(cluster_.start()) << cluster_.why();
   ASSERT_TRUE(accepts_messages());
-  expect_each_job_once(*worker);
+  finish_twelve_jobs(*worker);
+  EXPECT_EQ(output_of("sort -n started | xargs"), "1 2 3 4 5 6 7 8 9 10 11 12\n") << worker->err();
 }
 
 TEST(WorkersPage, EveryCommand_Works) {

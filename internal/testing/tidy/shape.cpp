@@ -83,6 +83,14 @@ void check_test_name(const SourceFile& file, const TestCase& c, Findings& out) {
   if (ids_in(c.name).size() > 3) complain("at most three requirement ids a test");
 }
 
+// Whether `directory` occurs other than inside a longer path.
+bool starts_a_path(std::string_view line, std::string_view directory) {
+  for (auto at = line.find(directory); at != line.npos; at = line.find(directory, at + 1)) {
+    if (at == 0 || std::isalnum(static_cast<unsigned char>(line[at - 1])) == 0) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 Findings check_shape(const Tree& tree) {
@@ -135,7 +143,7 @@ Findings check_words(const Tree& tree) {
         }
       }
       for (const std::string& path : kPaths) {
-        if (line.find(path) != std::string_view::npos) {
+        if (starts_a_path(line, path)) {
           out.push_back({file.path, number, "word", cat(path, ": a path of one machine")});
         }
       }

@@ -11,6 +11,7 @@
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/decode.h"
+#include "pkg/json/mend.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
@@ -43,11 +44,12 @@ struct SettleBatch {
   std::vector<std::string> handles;
 };
 
-Result<SettleBatch> parse_settle_batch(std::string body) {
+Result<SettleBatch> parse_settle_batch(std::string_view body) {
   SettleBatch batch;
   std::string mode;
   SettleFields fields;
-  NARAD_TRY(auto document, json::parse_body(std::move(body)));
+  // No reason may refuse a settlement.
+  NARAD_TRY(auto document, json::parse_body(json::with_mended_strings(body)));
   json::Decoder d(document.root());
   d.field("mode", mode).field("handles", batch.handles).field("delay", fields.delay);
   d.field("visibility", fields.visibility)
@@ -215,7 +217,7 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
   }
   auto parsed = form == Form::list
                     ? parse_handle_list(http::Query(request.query()), std::move(request.body))
-                    : parse_settle_batch(std::move(request.body));
+                    : parse_settle_batch(request.body);
   if (!parsed) co_return fail(log, "ack", parsed.error());
   SettleBatch batch = std::move(parsed.value());
   if (const auto level = level_lacking(context, batch.how)) {

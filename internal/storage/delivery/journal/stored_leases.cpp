@@ -96,6 +96,10 @@ void StoredLeases::take_offer(const DecodedLeases& offer) {
     const Offset offset = due.count.offset;
     if (is_outdated(due, describe_due(offset).count)) continue;
     const std::chrono::milliseconds wait(wait_ms_at(due, state_.env.clock.wall_millis()));
+    // Without its counts, a follower's history from before the reschedule would look newer.
+    DeliveryCount count = due.count;
+    count.wait_ms = static_cast<std::uint64_t>(wait.count());
+    (void)table_.restore(now, {{count}, {}});
     (void)table_.reschedule(now, offset, now + wait);
   }
   state_.follow_changes();

@@ -135,6 +135,19 @@ TEST_F(LastingLeases, OfferOfAFollower_LeavesTheLeasesThatWereGrantedMeanwhile) 
   EXPECT_EQ(ack({Offset(1), LeaseNonce(42)}), SettleStatus::done);
 }
 
+TEST_F(LastingLeases, RescheduleInAnOffer_OutlastsAnOlderHistoryThatArrivesLater) {
+  config.replicated = true;
+  begin(1);
+  DecodedLeases offer{Readability::intact, {}, config.identity, {4, 9}, {}};
+  offer.state.dues = {{{Offset(0), 0, 3'600'000, true, 1}, world.env.clock.wall_millis()}};
+  delivery->stored_leases().take_offer(offer);
+  (void)delivery->adopt({}, {{{Offset(0), 0, 0, true, 1}}, {}});
+  delivery->stored_leases().begin_epoch(5);
+  EXPECT_EQ(offsets(1), Numbers{});
+  world.advance(1h);
+  EXPECT_EQ(counts(), (Numbers{1, 1}));
+}
+
 TEST_F(LastingLeases, JournalCannotBeWritten_ConsumersGoOn) {
   begin(2);
   ASSERT_TRUE(world.disk.mkdir(path + ".tmp"));

@@ -44,6 +44,9 @@ constexpr BreachRule kExemptions[] = {
     {"a revocation that a crash ends", "retries.md",
      "even if the response never reached the consumer", kOfUnseenLeases, all,
      kCrash | kPowerCut | kDiskErrors, kEntrance, consume, 2s},
+    {"a revocation by an owner that exits because it cannot store the lease", "retries.md",
+     "even if the response never reached the consumer", kOfUnseenLeases, ordered, kDiskErrors,
+     kOwner, consume, 2s},
     {"a revocation that a stall holds up until a reset", "retries.md",
      "even if the response never reached the consumer", kOfUnseenLeases, all, kReset, kOwner,
      consume, 2s},
@@ -144,7 +147,8 @@ const BreachRule* find_rule(std::span<const BreachRule> rules, const Breach& bre
                             std::span<const Incident> incidents) {
   const std::uint32_t promises = breach.promise | (breach.may_be_duplicate ? kStoredOnce : 0U);
   for (const BreachRule& rule : rules) {
-    if ((rule.promises & promises) == 0 || (rule.topics == unordered && breach.ordered) ||
+    if ((rule.promises & promises) == 0 ||
+        (rule.topics == (breach.ordered ? unordered : ordered)) ||
         (rule.topics == without_window &&
          (rule.moment == produce ? breach.first_has_window : breach.has_window)))
       continue;

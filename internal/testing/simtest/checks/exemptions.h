@@ -91,7 +91,7 @@ struct BreachRule {
     kEntrance = 8,
     kNeededOnPath = 16
   };
-  enum class Topics : std::uint8_t { all, unordered, without_window };
+  enum class Topics : std::uint8_t { all, ordered, unordered, without_window };
 
   std::string_view name;
   std::string_view page, sentence;  // in docs/

@@ -155,6 +155,7 @@ class Queue {
   void end_lease(Job& job, Span due);
   void count_failure(Job& job, Span at, std::optional<Time> delay);
   void ran_out(Job& job);
+  Promise promise_of_refusal(const Job& job, const Response& response) const;
   Time backoff_after(std::int64_t failures) const;
   bool may_die(const Job& job) const;
   bool must_die(const Job& job) const;

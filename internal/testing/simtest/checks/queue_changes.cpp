@@ -115,9 +115,17 @@ void Queue::settled_with_old_handle(Job& job, const Settlement& how, const Respo
   }
 }
 
+// On its last delivery, a lease that no client has seen makes a job a dead letter.
+Promise Queue::promise_of_refusal(const Job& job, const Response& response) const {
+  const bool has_one_left =
+      settings_.deliveries_max > 0 && job.failures_max + 1 >= settings_.deliveries_max;
+  return response.status == 404 && has_one_left ? kNoFailureAdded : kTrueResponse;
+}
+
 void Queue::deleted(Job& job, const Response& response) {
   record(job, "a delete", response);
-  if (response.status != 204 && !response.unsure) return broken(kTrueResponse, job, response.text);
+  if (response.status != 204 && !response.unsure)
+    return broken(promise_of_refusal(job, response), job, response.text);
   job.ending = response.status == 204 ? Ending::removed : Ending::acked;
 }
 
@@ -131,7 +139,7 @@ void Queue::rescheduled(Job& job, Time delay, bool force, const Response& respon
   if (response.status == 204) return end_lease(job, response.span.plus(delay));
   if (response.text.find("retention deletes") != std::string::npos && !is_expiring(job))
     return broken(kWaitHolds, job, response.text);
-  if (response.status != 409) return broken(kTrueResponse, job, response.text);
+  if (response.status != 409) return broken(promise_of_refusal(job, response), job, response.text);
   // A consume that has stopped waiting for a node may still be giving its leases back. A broken
   // link holds up its call until the link works again.
   const bool may_be_revoking = std::ranges::any_of(consumes_, [&](const Moment& consume) {

@@ -163,7 +163,8 @@ void TenantOracle::check_window(Time now) {
   if (setup_.batch > 1 || setup_.workers < 4) return;
   if (!rules.has_limits()) {
     reached_.insert("tenants: workers shared with slow jobs");
-    if (4 * window_.slow_leases > 3 * window_.ticks * setup_.workers) {
+    // Of four workers, a tie and a spare turn can give them three. Without turns they hold 94 %.
+    if (100 * window_.slow_leases > 85 * window_.ticks * setup_.workers) {
       fail(now, cat("slow jobs held ", window_.slow_leases / window_.ticks, " of ", setup_.workers,
                     " workers on average"));
     }
