@@ -103,8 +103,12 @@ TEST(DelayChild, ParentWithAFullWindowIsMovedAndItsNodeDrained_EveryMessageArriv
 constexpr const char* kLostDisk = R"sh(
 sleep() { command sleep 0.1; ((SECONDS < 100)) || exit 1; }
 holds() { until api "/v1/topics/$1/consume?partition=$2&offset=2" | grep -q "order $2-3"; do sleep; done; }
-for topic in tasks tasks-dead; do narad topic rm $topic --yes; done
 narad topic add orders --partitions 3 --replication-factor 1
+for p in 0 1 2; do
+  until narad cluster explain orders $p -o text | grep -q "is on n$((p + 1))"; do
+    narad cluster moves start orders $p --to n$((p + 1)) || true; sleep
+  done
+done
 for p in 0 1 2; do for i in 1 2 3; do narad pub orders "order $p-$i" --partition $p; done; holds orders $p; done
 narad topic add orders-replica --parent orders --replica --from earliest
 for p in 0 1 2; do holds orders-replica $p; done

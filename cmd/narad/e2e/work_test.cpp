@@ -75,7 +75,7 @@ TEST_F(WorkerProcess, PayloadKeyAndHeaders_ReachTheJobExactlyAndNoShell) {
   output_of("narad pub jobs --key '`touch hit`' --header 'h=;touch hit' <sent");
   const auto worker = start_worker("--count 1", R"sh(
     cat >got; cat "$NARAD_JOB_FILE"; echo "$# $NARAD_JOB_TOPIC $NARAD_JOB_DELIVERY $NARAD_JOB_KEY"
-    grep SigIgn /proc/$$/status; ls /proc/self/fd | xargs)sh");
+    grep SigIgn /proc/self/status; ls /proc/self/fd | xargs)sh");
   ASSERT_EQ(exit_of(*worker), 0) << worker->err();
   EXPECT_TRUE(file("got") == payload);
   EXPECT_THAT(worker->out(), AllOf(HasSubstr(R"("headers":{"h":";touch hit"})"),
