@@ -146,6 +146,9 @@ std::map<std::string, Connection> other_contexts(const Arguments& args) {
   if (!own || own.mapped().cluster.empty()) return {};
   std::erase_if(store.contexts,
                 [&](const auto& item) { return item.second.cluster != own.mapped().cluster; });
+  if (args.given("cafile") || !environment("NARAD_CAFILE").empty()) {
+    for (auto& [name, other] : store.contexts) other.ca_file = resolve_connection(args).ca_file;
+  }
   return std::move(store.contexts);
 }
 

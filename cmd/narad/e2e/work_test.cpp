@@ -165,6 +165,28 @@ TEST_F(WorkerProcess, EndlessOutputThatNobodyReads_DelaysNoRenewalAndFillsNoMemo
   EXPECT_EQ(exit_of(*worker), 0);
 }
 
+TEST_F(WorkerProcess, JobUnderTheTimeoutProgram_IsStoppedAsAWhole) {
+  output_of("narad pub jobs x");
+  const auto worker =
+      start_worker("--count 1 --job-timeout 1s",
+                   "timeout 600 sh -c 'trap \"\" TERM; echo $$ >pid; sleep 600'; exit");
+  EXPECT_EQ(exit_of(*worker), 0) << worker->err();
+  EXPECT_TRUE(file("pid").empty() || dies("pid"));
+}
+
+TEST_F(WorkerProcess, ReaderOfTheOutputExits_EndsTheWorkerAndUsesNoDelivery) {
+  output_of("seq 3 | narad pub jobs --lines");
+  const Ran ran = sh("set -o pipefail; narad work jobs -- yes | true");
+  EXPECT_EQ(ran.exit.code, 1);
+  EXPECT_THAT(ran.err, AllOf(HasSubstr("released: the reader"), Not(HasSubstr("nacked"))));
+}
+
+TEST_F(WorkerProcess, AmbiguousFlags_AreRefused) {
+  EXPECT_THAT(sh("narad work jobs echo --name x").err, HasSubstr("put -- before the command"));
+  EXPECT_THAT(sh("narad topic discard jobs --contains a --contains b -y").err,
+              HasSubstr("--contains may be given only once"));
+}
+
 TEST_F(WorkerProcess, DeletedMessage_StopsItsCommand) {
   output_of("narad pub jobs 1");
   const auto worker =

@@ -189,6 +189,8 @@ class Parser {
     } catch (const CLI::ParseError& e) {
       return Error(Errc::invalid_argument, unknown_flag().value_or(e.what()));
     }
+    if (const auto dashes = std::ranges::find(rest_, "--"); dashes != rest_.end())
+      arguments_.words_after_dashes_ = static_cast<std::size_t>(rest_.end() - dashes - 1);
     for (std::string& operand : arguments_.operands_) operand = unshielded(operand);
     for (const auto& [flag, option] : options) {
       for (const std::string& word : option->results()) {

@@ -22,6 +22,7 @@ class Arguments {
   const std::vector<std::string>& operands() const { return operands_; }
   const std::string& operand(std::size_t i) const { return operands_.at(i); }
   std::size_t operand_count() const { return operands_.size(); }
+  std::size_t words_after_dashes() const { return words_after_dashes_; }  // after a "--"
 
   bool given(std::string_view flag) const;
   bool flag(std::string_view name) const;
@@ -37,6 +38,7 @@ class Arguments {
   friend class Parser;
   CommandPath path_;
   std::vector<std::string> operands_;
+  std::size_t words_after_dashes_ = 0;
   std::map<std::string, std::vector<std::string>, std::less<>>
       values_;  // only flags that were given
   const FlagSpec& spec(std::string_view name) const;

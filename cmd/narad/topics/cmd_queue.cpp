@@ -190,6 +190,10 @@ Task<Result<client::Purged>> request_discard(Session& s, client::DiscardOptions 
 }
 
 Task<Result<int>> discard_messages(Session& s) {
+  // Only the last value would count, and the discard would lose a condition.
+  for (const char* flag : {"key", "source", "reason", "contains", "cause", "state", "partition"}) {
+    if (s.args.list(flag).size() > 1) co_return refuse(cat("--", flag, " may be given only once"));
+  }
   client::DiscardOptions options{.state = s.args.text("state"), .dry_run = true};
   if (s.args.given("state") && std::ranges::none_of(kMessageStates, [&](MessageState state) {
         return options.state == to_string(state);

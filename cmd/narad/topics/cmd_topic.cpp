@@ -117,15 +117,20 @@ Task<Result<int>> create_topic(Session& s) {
     if (s.args.given("from")) co_return refuse("--from needs --parent");
     if (s.args.flag("replica")) co_return refuse("--replica needs --parent");
   }
+  bool has_added_dead_letters = false;
   if (s.args.flag("jobs")) {
     NARAD_CO_TRY(const bool is_complete, co_await is_job_queue_complete(s));
     if (is_complete) co_return co_await print_existing_topic(s);
-    NARAD_CO_TRY(co_await add_dead_letter_topic(s));
+    NARAD_CO_TRY(has_added_dead_letters, co_await add_dead_letter_topic(s));
   }
   std::string body = w.take();
   std::string target = cat("/v1/topics", s.args.flag("strict-schema") ? kStrictSchemaQuery : "");
   auto created = co_await s.client.call(client::kCreated, Method::post, std::move(target),
                                         std::move(body), "application/json");
+  if (!created && has_added_dead_letters) {
+    complain(s.terminal, cat("notice: the dead-letter topic ", s.args.text("dead-letter-topic"),
+                             " was created; repeat the command, or remove that topic"));
+  }
   if (!created) co_return co_await handle_refused_creation(s, created.error());
   client::Answer& answer = created.value();
   print_data(s, answer.body);

@@ -48,10 +48,13 @@ std::string first_difference(json::Value wanted, json::Value topic) {
     const std::optional<json::Value> found = topic.find(name);
     const std::string_view asked = value.raw(), has = found ? found->raw() : "";
     const bool is_off = asked == "0" || asked == "1" || asked == "null" || asked == R"("")";
-    const bool is_same = asked == has || (!found && is_off) ||
-                         (name == "retention_ms" && asked == "-1" && has == "0") ||
-                         (asked == R"("retention")" && topic.find("keep_acked_follows_retention"));
-    if (!is_same) return cat(name, " is ", found ? has : "not set", " instead of ", asked);
+    const bool is_same =
+        asked == has || (!found && is_off) ||
+        (name == "retention_ms" && asked == "-1" && has == "0") ||
+        (asked == R"("retention")" && (!found || topic.find("keep_acked_follows_retention")));
+    if (is_same) continue;
+    return cat(name, " is ", found ? has : "not set", " instead of ",
+               asked == "-1" ? "forever" : asked);
   }
   return "";
 }
@@ -87,21 +90,24 @@ Task<Result<bool>> is_job_queue_complete(Session& s) {
   json::Writer w;
   w.begin_object();
   if (s.args.integer("partitions") > 0) w.member("partitions", s.args.integer("partitions"));
+  if (s.args.given("parent")) w.member("parent", s.args.text("parent"));
   write_setting_flags(w, s.args, TopicCommand::add);
   NARAD_CO_TRY(const auto wanted,
                json::Document::parse(w.end_object().take(), json::kBodyDepthMax));
   NARAD_CO_TRY(const auto topic,
                json::Document::parse(std::move(existing.value()), json::kPayloadDepthMax));
-  const std::string difference = first_difference(wanted.root(), topic.root());
+  const std::string difference = !s.args.text("schema").empty() && !topic.root().find("schema")
+                                     ? "it has no schema"
+                                     : first_difference(wanted.root(), topic.root());
   if (difference.empty()) co_return true;
   co_return Error(Errc::conflict, cat("topic ", name, " exists with other settings (", difference,
                                       "), so nothing was changed; see narad help topic edit"));
 }
 
-Task<Result<void>> add_dead_letter_topic(Session& s) {
-  if (s.args.integer("max-deliveries") == 0) co_return ok();
+Task<Result<bool>> add_dead_letter_topic(Session& s) {
+  if (s.args.integer("max-deliveries") == 0) co_return false;
   const std::string name = s.args.text("dead-letter-topic");
-  if (co_await s.client.topic_json(name)) co_return ok();
+  if (co_await s.client.topic_json(name)) co_return false;
   json::Writer w;
   w.begin_object().member("name", name).member("partitions", 1);
   write_setting_flags(w, s.args, TopicCommand::add,
@@ -109,7 +115,7 @@ Task<Result<void>> add_dead_letter_topic(Session& s) {
   const auto created = co_await s.client.call(client::kCreated, http::Method::post, "/v1/topics",
                                               w.end_object().take(), "application/json");
   // Another run may have created it meanwhile.
-  if (created || co_await s.client.topic_json(name)) co_return ok();
+  if (created || co_await s.client.topic_json(name)) co_return bool(created);
   co_return created.error().with_context(cat("creating the dead-letter topic ", name));
 }
 
@@ -117,8 +123,10 @@ Task<std::string> job_queue_note(Session& s) {
   const auto found = co_await s.client.topic(s.args.operand(0));
   if (!found) co_return "";
   const client::TopicInfo& topic = found.value();
-  std::string note = cat(topic.name, " is a job queue:\n  Its jobs ", kept_text(topic),
-                         ".\n  A failed job comes again ", backoff_text(topic), ".\n");
+  std::string note =
+      cat(topic.name, s.args.flag("if-not-exists") ? " has these settings" : " is a job queue",
+          ":\n  Its jobs ", kept_text(topic), ".\n  A failed job comes again ", backoff_text(topic),
+          ".\n");
   if (topic.max_deliveries == 0) co_return note + "  There is no limit on its deliveries.\n";
   note += cat("  After ", counted(topic.max_deliveries, "delivery", "deliveries"), ", it goes to ",
               topic.dead_letter_topic, ".\n");

@@ -15,7 +15,8 @@ Result<Arguments> with_job_settings(Arguments args);
 // Returns whether an earlier run has created the topic. Fails if it exists with other settings.
 Task<Result<bool>> is_job_queue_complete(Session& s);
 // Creates the dead-letter topic, unless it exists or the queue has none.
-Task<Result<void>> add_dead_letter_topic(Session& s);
+// Returns whether this call has created it.
+Task<Result<bool>> add_dead_letter_topic(Session& s);
 
 // Describes the queue and its dead-letter topic as they are now.
 Task<std::string> job_queue_note(Session& s);

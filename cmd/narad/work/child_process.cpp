@@ -12,6 +12,7 @@
 
 #include <array>
 #include <cerrno>
+#include <filesystem>
 #include <system_error>
 
 #include "cmd/narad/common/terminal.h"
@@ -53,9 +54,8 @@ int become_job(void* address) {
   by_default.sa_handler = SIG_DFL;
   for (int number = 1; number < NSIG; ++number) ::sigaction(number, &by_default, nullptr);
   // The parent may have died before the child has asked to die with it.
-  if (::setpgid(0, 0) == 0 && ::prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 &&
-      ::getppid() == launch.parent && ::dup2(spec.input, STDIN_FILENO) >= 0 &&
-      ::dup2(spec.error_output, STDERR_FILENO) >= 0) {
+  if (::setsid() > 0 && ::prctl(PR_SET_PDEATHSIG, SIGKILL) == 0 && ::getppid() == launch.parent &&
+      ::dup2(spec.input, STDIN_FILENO) >= 0 && ::dup2(spec.error_output, STDERR_FILENO) >= 0) {
     if (::syscall(SYS_close_range, STDERR_FILENO + 1, ~0U, 0) != 0) {
       for (int number = STDERR_FILENO + 1; number < kDescriptorsClosed; ++number) ::close(number);
     }
@@ -112,6 +112,19 @@ Result<std::string> find_program(const std::string& name) {
                        "\" is in PATH; give its path, and each argument as a word of its own"));
 }
 
+void signal_session(pid_t leader, int number) {
+  ::kill(-leader, number);
+  std::error_code ec;
+  for (std::filesystem::directory_iterator entry("/proc", ec), end; !ec && entry != end;
+       entry.increment(ec)) {
+    const pid_t process = parse_number<pid_t>(entry->path().filename().native()).value_or(0);
+    const pid_t group = process > 0 && ::getsid(process) == leader ? ::getpgid(process) : leader;
+    // Each group gets a catchable signal once.
+    if (group > 1 && group != leader && (group == process || number == SIGKILL))
+      ::kill(-group, number);
+  }
+}
+
 Result<pid_t> start_child(ChildSpec spec) {
   spec.variables.push_back(nullptr);
   Launch launch{spec};
@@ -132,7 +145,9 @@ Result<pid_t> start_child(ChildSpec spec) {
   if (child > 0) ::waitpid(child, nullptr, 0);
   const Error failure = start_error(error, cat("run ", spec.path));
   if (error != ENOEXEC && (error != ENOENT || !is_executable(spec.path))) return failure;
-  return failure.with_text(cat(failure.text(), "; a script must name its interpreter after #!"));
+  return failure.with_text(cat(
+      failure.text(),
+      "; a script must name an installed interpreter after #!, and must not have CRLF line ends"));
 }
 
 }  // namespace narad::cli::work

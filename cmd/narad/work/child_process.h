@@ -47,8 +47,11 @@ struct ChildSpec {
   int input = -1, error_output = -1;  // standard output is inherited
   rlimit open_files{};
 };
-// Runs the program without a shell, in a new process group, with the default handling of signals
+// Runs the program without a shell, in a new session, with the default handling of signals
 // and without other descriptors. It is killed if this process dies.
 Result<pid_t> start_child(ChildSpec spec);
+// Signals the child's process group, and the groups that programs such as timeout have created in
+// its session. REQUIRES: the child has not been reaped.
+void signal_session(pid_t leader, int number);
 
 }  // namespace narad::cli::work

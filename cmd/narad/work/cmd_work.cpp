@@ -3,6 +3,7 @@
 #include <unistd.h>
 
 #include <array>
+#include <csignal>
 
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/session.h"
@@ -46,6 +47,9 @@ const Inherited& inherited() {
 Result<work::WorkerOptions> read_worker_options(const Arguments& args) {
   if ((args.operand_count() > 1) == args.given("post"))
     return refuse("give either a command after --, or --post URL");
+  // Otherwise the worker could take some of the command's flags for its own.
+  if (args.operand_count() > args.words_after_dashes() + 1)
+    return refuse("put -- before the command: narad work TOPIC [flags] -- COMMAND [ARG...]");
   if (args.given("content-type") && !args.given("post"))
     return refuse("--content-type needs --post");
   const work::WorkerOptions options{
@@ -106,6 +110,8 @@ Task<Result<int>> run_work(Session& s) {
 
 int work_on_topic(const Arguments& a, Terminal& t) {
   (void)inherited();
+  // After Ctrl-Z, the jobs would go on while their leases ran out.
+  (void)std::signal(SIGTSTP, SIG_IGN);
   return run_session(a, t, run_work, {.signals = true});
 }
 
@@ -125,8 +131,9 @@ constexpr std::string_view kWorkDetails =
     "NARAD_JOB_FILE names a JSON file with the key and the headers. The reason of a failure is the "
     "last line of standard error, or what the command writes to NARAD_JOB_REASON_FILE.\n\n"
     "After a failure, the worker changes to the next of the servers that a comma-separated "
-    "--server or NARAD_ADDR lists, or to another context of the cluster. Its --timeout is 8s by "
-    "default.\n\n"
+    "--server or NARAD_ADDR lists, or to another context of the cluster. Without --timeout, it "
+    "gives a node 8s "
+    "to respond.\n\n"
     "After SIGTERM, SIGINT or SIGHUP, running jobs have the grace to finish. Then, or after a "
     "second signal, they get SIGTERM, and SIGKILL five seconds later. Their messages are released, "
     "which uses no delivery. The exit status is 1 if a settlement was not confirmed, if the "
@@ -153,7 +160,8 @@ CommandSpec work_command() {
                 {"job-timeout", 0, duration, "1h", "DURATION",
                  "stop and nack a job that runs for this long (0 = no limit)"},
                 {"visibility", 0, duration, "30s", "DURATION",
-                 "length of each lease, from 5s to 12h; after a crash of the worker, its jobs wait "
+                 "length of each lease, in place of the topic's, from 5s to 12h; after a crash of "
+                 "the worker, its jobs wait "
                  "this long"},
                 {"grace", 0, duration, "20s", "DURATION", "time for jobs to finish after SIGTERM"},
                 {"snooze", 0, duration, "30s", "DURATION",

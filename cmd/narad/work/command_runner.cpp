@@ -1,5 +1,6 @@
 #include "cmd/narad/work/command_runner.h"
 
+#include <poll.h>
 #include <signal.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -12,6 +13,7 @@
 #include <map>
 
 #include "cmd/narad/work/child_process.h"
+#include "cmd/narad/work/error_line.h"
 #include "cmd/narad/work/job_description.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -36,6 +38,12 @@ std::string read_reason_file(const Descriptor& file) {
   };
   if (size <= 2 * kReasonFileEndBytes) return size == 0 ? "" : read(0, size);
   return read(0, kReasonFileEndBytes) + read(size - kReasonFileEndBytes, kReasonFileEndBytes);
+}
+
+// Every job that prints would then fail.
+bool is_output_closed() {
+  pollfd output{STDOUT_FILENO, 0, 0};
+  return ::poll(&output, 1, 0) > 0 && (output.revents & (POLLERR | POLLHUP)) != 0;
 }
 
 struct RunningCommand {
@@ -85,7 +93,11 @@ class CommandRunner final : public JobRunner {
     for (int reads = 0; reads < kLastPipeReadsMax && read_pipe(*command) > 0;) ++reads;
     command->end->last_line = command->last_line.text();
     command->end->own_reason = read_reason_file(command->reason_file);
-    co_return verdict_of_command(*command->end);
+    const Verdict verdict = verdict_of_command(*command->end);
+    if (verdict.ending != Ending::nack || !is_output_closed()) co_return verdict;
+    co_return Verdict{.ending = Ending::release,
+                      .reason = "the reader of the worker's standard output has exited",
+                      .is_fatal = true};
   }
 
  private:
@@ -113,9 +125,7 @@ class CommandRunner final : public JobRunner {
     for (JobSignal sent = JobSignal::none; !command->end; co_await command->job->changed.wait()) {
       const JobSignal wanted = command->job->signal;
       if (std::exchange(sent, wanted) == wanted) continue;
-      const int number = wanted == JobSignal::kill ? SIGKILL : SIGTERM;
-      // The first process may have joined another group.
-      ::kill(::getpgid(command->pid) == command->pid ? -command->pid : command->pid, number);
+      signal_session(command->pid, wanted == JobSignal::kill ? SIGKILL : SIGTERM);
     }
   }
 
@@ -152,8 +162,13 @@ class CommandRunner final : public JobRunner {
       if (::waitid(P_ALL, 0, &info, WEXITED | WNOHANG | WNOWAIT) != 0 || info.si_pid == 0) return;
       if (const auto found = running_.extract(info.si_pid)) {
         // Until the process is reaped, no other group can get its number.
-        ::kill(-info.si_pid, SIGKILL);
+        // Only a job that has run to its end is spared the search for other groups.
         const bool has_exited = info.si_code == CLD_EXITED;
+        if (has_exited && found.mapped()->job->signal == JobSignal::none) {
+          ::kill(-info.si_pid, SIGKILL);
+        } else {
+          signal_session(info.si_pid, SIGKILL);
+        }
         found.mapped()->end = {has_exited ? info.si_status : 0, has_exited ? 0 : info.si_status};
         found.mapped()->job->changed.notify_all();
       }

@@ -5,6 +5,7 @@
 #include <ctime>
 
 #include "cmd/narad/work/job_description.h"
+#include "pkg/async/stream_io.h"
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
 #include "pkg/http/client.h"
@@ -13,6 +14,8 @@ namespace narad::cli::work {
 namespace {
 
 constexpr Nanos kProbeTimeout = std::chrono::seconds(2);
+// A port forwarder accepts a connection, and closes it at once if its application is down.
+constexpr Nanos kProbeHold = std::chrono::milliseconds(100);
 
 bool is_visible_ascii(char c) { return c > ' ' && c < 0x7f; }
 
@@ -77,8 +80,10 @@ class PostRunner final : public JobRunner {
 
   Task<bool> can_connect() {
     try {
-      (co_await connect(env_, endpoint_))->close();
-      co_return true;
+      const std::unique_ptr<Stream> stream = co_await connect(env_, endpoint_);
+      char first = 0;
+      auto reading = read_some(*stream, asio::buffer(&first, 1));
+      co_return !co_await with_timeout(env_, kProbeHold, std::move(reading));
     } catch (const boost::system::system_error& error) {
       if (error.code() == asio::error::operation_aborted) throw;
     }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cmd/narad/work/error_line.h"
 #include "internal/core/model/queues/receipt.h"
 #include "pkg/base/mend.h"
 #include "pkg/base/text.h"
@@ -11,12 +12,6 @@ namespace {
 
 // EX_DATAERR and EX_TEMPFAIL of sysexits.h.
 constexpr int kExitReject = 65, kExitSnooze = 75;
-constexpr std::string_view kBlanks = " \t\r\n", kLineEnds = "\r\n";
-
-std::string_view without_blanks(std::string_view text) {
-  text.remove_prefix(std::min(text.find_first_not_of(kBlanks), text.size()));
-  return text.substr(0, text.find_last_not_of(kBlanks) + 1);
-}
 
 std::string with_line(const std::string& status, std::string_view line) {
   line = without_blanks(line);
@@ -48,29 +43,12 @@ Verdict verdict_of_response(int status, std::string_view body,
   const Ending ending = status == 422                      ? Ending::reject
                         : (status == 429 || status == 503) ? Ending::snooze
                                                            : Ending::nack;
-  body = without_blanks(body);
-  Verdict verdict = verdict_with_reason(
-      ending, with_line(cat("HTTP ", status), body.substr(0, body.find_first_of(kLineEnds))));
+  Verdict verdict =
+      verdict_with_reason(ending, with_line(cat("HTTP ", status), first_line_of_body(body)));
   // A delay of 0 would repeat the job without a pause.
   if (ending == Ending::snooze && retry_after)
     verdict.delay = std::clamp<Nanos>(*retry_after, std::chrono::seconds(1), kRedeliveryDelayMax);
   return verdict;
-}
-
-void LastLine::add(std::string_view output) {
-  const std::size_t text_end = output.find_last_not_of(kBlanks) + 1;
-  const std::size_t line_end = std::min(output.find_first_of(kLineEnds, text_end), output.size());
-  if (text_end > 0) {
-    const std::size_t start = output.find_last_of(kLineEnds, text_end - 1) + 1;
-    if (has_ended_ || start > 0) line_.clear();
-    line_ += output.substr(start, line_end - start);
-    has_ended_ = false;
-  } else if (!has_ended_) {
-    line_ += output.substr(0, line_end);
-  }
-  has_ended_ = has_ended_ || line_end < output.size();
-  if (line_.size() > 2 * kRejectReasonBytesMax)
-    line_.erase(kRejectReasonBytesMax, line_.size() - 2 * kRejectReasonBytesMax);
 }
 
 }  // namespace narad::cli::work

@@ -23,7 +23,7 @@ struct Verdict {
   Ending ending = Ending::release;
   std::string reason = {};                             // valid UTF-8, within the broker's limit
   std::optional<std::chrono::nanoseconds> delay = {};  // of a snooze, if the job has named one
-  bool is_fatal = false;                               // no later job could be started either
+  bool is_fatal = false;                               // no later job could run either
 };
 
 struct CommandEnd {
@@ -37,17 +37,5 @@ Verdict verdict_of_command(const CommandEnd& end);
 Verdict verdict_of_response(int status, std::string_view body,
                             std::optional<std::chrono::nanoseconds> retry_after);
 Verdict verdict_with_reason(Ending ending, std::string_view reason);
-
-// LastLine remembers the last line of an output that is not blank, in constant memory.
-class LastLine {
- public:
-  void add(std::string_view output);
-  // Of a long line, it has only the beginning and the end.
-  const std::string& text() const { return line_; }
-
- private:
-  std::string line_;
-  bool has_ended_ = false;
-};
 
 }  // namespace narad::cli::work

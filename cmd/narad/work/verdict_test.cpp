@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "cmd/narad/work/error_line.h"
 #include "cmd/narad/work/job_description.h"
 #include "pkg/base/text.h"
 
@@ -48,6 +49,29 @@ TEST(LastLine, EndlessLine_KeepsItsBeginningAndItsEnd) {
   for (int i = 0; i < 100; ++i) last.add(std::string(1000, 'x'));
   last.add("end");
   EXPECT_THAT(last.text(), ::testing::MatchesRegex("beginx{1,512}end"));
+}
+
+TEST(LastLine, StackTraceAtTheEnd_GivesTheLineOfItsError) {
+  const std::pair<const char*, const char*> outputs[] = {
+      {"x\nError: no file\n    at f (a.js:1:7)\n    at b.js:2 {\n  errno: -2\n}\n\nNode.js "
+       "v20.2.0\n",
+       "Error: no file"},
+      {"A: a\n\tat B.b(B.java:3)\nCaused by: C: c\n\tat D.d(D.java:4)\n\t... 1 more\n",
+       "Caused by: C: c"},
+      {"panic: no user\n\ngoroutine 1 [running]:\nmain.main()\n\t/a/main.go:4 +0x25\n",
+       "panic: no user"},
+      {"Error: old\n    at f (a.js:1:7)\n\x1b[1;31mdisk full\x1b[0m\n", "disk full"},
+      {"thrown\n\nNode.js v20.2.0\n", "Node.js v20.2.0"}};
+  for (const auto& [output, line] : outputs) {
+    LastLine last;
+    last.add(output);
+    EXPECT_EQ(last.text(), line);
+  }
+}
+
+TEST(Verdict, ResponseWithIndentedJson_GivesItAsOneLine) {
+  EXPECT_EQ(verdict_of_response(422, "{\r\n  \"error\": \"no user\"\r\n}", {}).reason,
+            R"(HTTP 422: {"error": "no user"})");
 }
 
 TEST(JobDescription, KeyThatIsNotPlainText_IsNoVariableAndAFieldInBase64) {

@@ -74,8 +74,7 @@ Worker::Worker(Env& env, WorkerOptions options, JobSource& source, JobRunner& ru
 // ---- leasing -----------------------------------------------------------------------------------
 
 Task<Result<void>> Worker::run() {
-  Result<void> leased = co_await read_topic();
-  if (leased) leased = co_await lease_until_done();
+  const Result<void> leased = co_await lease_until_done();
   if (!leased) {
     failure_ = leased.error();
     stop_within(options_.grace);
@@ -101,7 +100,8 @@ Task<Result<void>> Worker::read_topic() {
       continue;
     }
     limits_.ordered = topic.value().ordered;
-    if (topic.value().max_deliveries == 0) {
+    may_be_new_topic_ = false;
+    if (topic.value().max_deliveries == 0 && !std::exchange(has_warned_, true)) {
       log_(cat("warning: topic ", topic.value().name,
                " has no max_deliveries, so a job that always fails comes back again and again; see "
                "--max-deliveries in narad help topic edit"));
@@ -123,6 +123,8 @@ Task<Result<void>> Worker::lease_until_done() {
       co_await changed_.wait();
     } else if (std::exchange(must_pause_, false)) {
       co_await pause(kWorkerRetry);
+    } else if (may_be_new_topic_) {
+      NARAD_CO_TRY(co_await read_topic());
     } else if (const Result<void> ready = co_await runner_.check_ready(); !ready) {
       note_trouble(cat("leasing nothing, because ", ready.error().text()));
       must_pause_ = true;
@@ -145,6 +147,7 @@ Task<Result<bool>> Worker::poll() {
   const Nanos asked_at = env_.clock.boot();
   auto messages = co_await source_.consume(options);
   if (!messages) {
+    may_be_new_topic_ = may_be_new_topic_ || messages.error().code() == Errc::not_found;
     NARAD_CO_TRY(co_await outlast(messages.error()));
     co_return false;
   }
@@ -250,6 +253,7 @@ Task<void> Worker::see_through(HeldPtr held) {
   const client::Received& message = held->message;
   std::string words = "stopped";
   if (verdict.ending != Ending::lost) words = co_await settle(message.receipt_handle, verdict);
+  may_be_new_topic_ = may_be_new_topic_ || verdict.ending == Ending::lost;
   log_(cat("job ", message.id.text(), ", delivery ", message.delivery_count, ", ",
            short_duration(took), ": ", words, verdict.reason.empty() ? "" : ": ", verdict.reason));
   held_.erase({held->number, held});
@@ -284,6 +288,7 @@ Task<std::string> Worker::settle(std::string handle, Verdict verdict) {
     const Result<void> done = co_await source_.settle(call.mode, handle, call.options, timeout);
     if (done) co_return call.words;
     const Error& error = done.error();
+    may_be_new_topic_ = true;
     if (error.code() == Errc::gone) {
       if (call.mode == client::AckMode::ack && client::gone_code(error) == client::kAlreadyAcked)
         co_return call.words;

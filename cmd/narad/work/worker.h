@@ -72,6 +72,9 @@ class Worker {
   bool was_interrupted_ = false;
   std::optional<Error> failure_;
   bool must_pause_ = false;  // a job could not be started
+  // It may have been deleted, and created again with other settings.
+  bool may_be_new_topic_ = true;
+  bool has_warned_ = false;
   bool has_consumed_ = false;
   std::optional<Nanos> refused_since_;
   std::string trouble_, limits_reached_;

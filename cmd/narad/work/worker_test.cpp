@@ -248,6 +248,20 @@ TEST_F(SimulatedWorker, OutageOfAnOrderedTopic_KillsTheJobBeforeItsLeaseEnds) {
   EXPECT_EQ(queue.jobs[0].runs, 2);
 }
 
+TEST_F(SimulatedWorker, TopicThatIsCreatedAgainAsOrdered_IsConsumedOneByOne) {
+  options.concurrency = 4;
+  options.until_empty = false;
+  at.emplace(1s, [this] { queue.refusal = Error(Errc::not_found, "no such topic"); });
+  at.emplace(3500ms, [this] {
+    queue.refusal.reset();
+    queue.ordered = true;  // its consumes now check their size
+    queue.jobs = {{1s}, {1s}};
+  });
+  stop_after(20s);
+  ASSERT_TRUE(run());
+  EXPECT_TRUE(std::ranges::all_of(queue.jobs, &ModelJob::is_settled));
+}
+
 TEST_F(SimulatedWorker, DeletedMessage_StopsItsJob) {
   queue.jobs = {{.takes = 1h}};
   at.emplace(10s, [&] { queue.jobs[0].is_settled = true; });
@@ -306,9 +320,10 @@ TEST_F(SimulatedWorker, Refusal_EndsItAtTheStartAndLaterOnlyIfItLasts) {
   EXPECT_GT(now() - began, 1min);
 }
 
-// Two workers share the jobs. Each is stopped once, and then replaced.
+// Two workers share the jobs. Each is stopped once, and then replaced. So is one that has given up
+// after 30 seconds without a response.
 Task<void> work_twice(Env& env, QueueModel& queue, WorkerOptions options) {
-  for (const bool is_stopped : {true, false}) {
+  for (bool is_stopped = true;; is_stopped = false) {
     Worker worker(env, options, queue, queue, [](std::string_view) {});
     const auto stop_later = [](Env& e, Worker& w, Nanos after) -> Task<void> {
       co_await sleep_for(e, after);
@@ -318,7 +333,9 @@ Task<void> work_twice(Env& env, QueueModel& queue, WorkerOptions options) {
     auto working = worker.run();
     auto stopping = stop_later(env, worker, is_stopped ? 1s * (env.random.next() % 90) : 50h);
     const auto ended = co_await result_before(std::move(working), std::move(stopping));
-    EXPECT_TRUE(is_stopped || *ended) << ended->error().text();
+    if (is_stopped) continue;
+    if (*ended) break;
+    EXPECT_EQ(ended->error().text(), "cannot tell whether the queue is empty: no response");
   }
 }
 

@@ -307,10 +307,10 @@ Result<Settlement> resolve_settlement(const SettleFields& fields) {
   // A worker may send `late` with every settlement. The other modes need a live lease.
   out.late = fields.late && (mode == SettleMode::ack || mode == SettleMode::extend);
   if (!fields.reason || fields.reason->empty()) return out;
-  if (mode != SettleMode::reject && mode != SettleMode::nack) {
-    return bad_input("reason is only allowed with mode reject or nack");
-  }
-  out.reason = mended(*fields.reason, kRejectReasonBytesMax);
+  // Its sender has probably forgotten the mode, and the ack would lose the job.
+  if (mode == SettleMode::ack) return bad_input("reason is only allowed with mode reject or nack");
+  if (mode == SettleMode::reject || mode == SettleMode::nack)
+    out.reason = mended(*fields.reason, kRejectReasonBytesMax);
   return out;
 }
 

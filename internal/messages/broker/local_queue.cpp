@@ -138,6 +138,10 @@ Task<Result<wire::DiscardProgress>> LocalBroker::discard(wire::DiscardCall call)
     const delivery::OffsetRun run{change.offsets.front(), change.offsets.back().next()};
     NARAD_CO_TRY(co_await withdraw_copies(partitions_, *pin, run));
     NARAD_CO_TRY(check(purpose, *topic, *pin));
+    // Consumers have gone on during the search.
+    std::erase_if(change.offsets, [&](Offset offset) {
+      return call.state && delivery.is_leased(offset) != (call.state == MessageState::leased);
+    });
     // Proof for settling messages that no consumer has had: they meet the conditions that a user
     // has given, and were committed under this ownership before the request was answered.
     NARAD_CO_TRY(progress.records, delivery.change(change));

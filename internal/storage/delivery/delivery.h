@@ -273,6 +273,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   bool was_acked(Offset offset) const;
   // Returns true if the record is unsettled, and has its due time only from its attributes.
   bool is_unsettled_and_not_rescheduled(Offset offset) const;
+  // Returns true if a consumer holds the record.
+  bool is_leased(Offset offset) const;
   // Call with the topic's current settings before consuming or settling. Cheap if they are the
   // same.
   void set_retry_rules(RetryRules rules);

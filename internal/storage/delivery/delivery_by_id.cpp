@@ -143,6 +143,11 @@ bool Delivery::is_unsettled_and_not_rescheduled(Offset offset) const {
   return state_->table.next_unsettled(offset) == offset && !state_->table.is_rescheduled(offset);
 }
 
+bool Delivery::is_leased(Offset offset) const {
+  return !state_->table.is_settled(offset) &&
+         state_->table.describe(state_->now(), offset).state == MessageState::leased;
+}
+
 std::uint64_t Delivery::changes_made() const { return state_->changes_made; }
 
 bool Delivery::has_unconfirmed_changes() const {

@@ -79,7 +79,7 @@ constexpr std::size_t kWordsBesideACut = 6;
 // What follows one of these words names the error, and not the message.
 constexpr std::string_view kErrorLabels[] = {
     "code", "errno",  "error",   "err", "status", "statuscode", "errorcode", "sqlstate", "signal",
-    "exit", "reason", "message", "msg", "detail", "type",       "http",      "cause"};
+    "exit", "reason", "message", "msg", "detail", "type",       "http",      "cause",    "errors"};
 // A number from 400 to 599 after one of these is a status of HTTP or SMTP.
 constexpr std::string_view kStatusLabels[] = {"returned", "responded", "received", "response",
                                               "got",      "with",      "was",      "said"};
@@ -174,7 +174,9 @@ class ValueMask {
     const bool is_labelled = is_label(label_, kErrorLabels) && (in_object || before() == '=');
     // As in ValueError('bad amount'), but not in KeyError('vat').
     const auto spaces = std::ranges::count(value, ' ');
-    const bool is_message = spaces > (before() == '(' ? 0 : kQuotedValueSpacesMax);
+    const bool follows_error =
+        before(2) == ':' && (is_label(label_, kErrorLabels) || is_after_code_);
+    const bool is_message = spaces > (before() == '(' || follows_error ? 0 : kQuotedValueSpacesMax);
     return is_key || is_labelled || is_message ? 0 : close + 1;
   }
 
@@ -217,6 +219,7 @@ class ValueMask {
     if (is_hidden && before() == ':' && last != std::string::npos && pattern_[last] == '*')
       pattern_.resize(last);
     pattern_ += is_hidden ? "*" : word;
+    is_after_code_ = !is_hidden && has_digit(word);
     label_ = word.starts_with("HTTP/") ? "HTTP" : word;
     at_ += word.size();
   }
@@ -224,6 +227,7 @@ class ValueMask {
   const std::string_view text_;
   std::size_t at_ = 0;
   std::string_view label_;  // the previous word of this line
+  bool is_after_code_ = false;
   std::string pattern_;
 };
 

@@ -41,6 +41,12 @@ TEST(ErrorPattern, Values_HidesAddressesIdsPathsAndQuotedValues) {
     EXPECT_EQ(pattern_of(code, Grouping::values), code);
 }
 
+TEST(ErrorPattern, QuotedMessageOfAnError_Stays) {
+  for (const char* text : {R"(HTTP 422: {"errors":["customer deleted"]})",
+                           "Error: 'Invalid API key'", R"(HTTP 500: "database is down")"})
+    EXPECT_EQ(pattern_of(text, Grouping::values), text);
+}
+
 TEST(ErrorPattern, RealErrorsOfFourLanguages_HaveOneCauseEach) {
   std::ifstream file("testdata/messages/errors.tsv");
   std::map<std::string, std::string> pattern_by_error, error_by_pattern;

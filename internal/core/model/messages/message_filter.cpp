@@ -72,7 +72,7 @@ bool payload_has_text(std::string_view payload, std::string_view part) {
   if (payload.find('\\') == payload.npos) return false;
   const std::string once = without_escapes(payload);
   return has_text(once, part) ||
-         (once.find('\\') != once.npos && has_text(without_escapes(once), part));
+         (payload.find("\\\"") != payload.npos && has_text(without_escapes(once), part));
 }
 
 }  // namespace

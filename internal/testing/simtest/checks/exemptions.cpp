@@ -76,6 +76,9 @@ constexpr BreachRule kExemptions[] = {
     {"a dead letter whose commit has failed", "work-queue.md",
      "the ack succeeds, and the dead letter may still arrive", kSettlementHolds, all, kNodeFailure,
      kReplicaOnPath, late_ack, 0s},
+    {"a dead letter for a full disk", "operate/disks.md",
+     "Dead letters wait in their source while their own disk has less than", kDeadLetterLeaves, all,
+     kFullDisk, kReplicaOnPath, sighting, 0s},
     {"a repeated carry", "operate/disks.md", "A crash meanwhile can duplicate them", kStoredOnce,
      without_window, kNodeFailure, kOwner, carry, 0s},
 };
@@ -135,7 +138,8 @@ std::string_view to_string(Promise promise) {
                                          "wrong counts",
                                          "overtaken",
                                          "missing from a peek",
-                                         "removed early"};
+                                         "removed early",
+                                         "dead letter stuck"};
   return kNames[std::countr_zero(static_cast<std::uint32_t>(promise))];
 }
 

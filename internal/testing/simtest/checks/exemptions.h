@@ -34,6 +34,7 @@ enum Promise : std::uint32_t {
   kOfferedInOrder = 1U << 16U,  // the first deliveries of a key, in any topic
   kPeekIsWhole = 1U << 17U,
   kKeptForItsTime = 1U << 18U,  // of the retention, of keep_acked_ms or of the window
+  kDeadLetterLeaves = 1U << 19U,
 };
 // Says how the promise was broken.
 std::string_view to_string(Promise promise);

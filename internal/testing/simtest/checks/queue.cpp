@@ -315,6 +315,8 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
   for (const Queue* queue : {this, static_cast<const Queue*>(parent_)}) {
     if (queue != nullptr) breach.path[queue->name_] = UINT64_MAX;
   }
+  if (promise == kDeadLetterLeaves && dead_letters_ != nullptr)
+    breach.path = {{dead_letters_->name_, UINT64_MAX}};
   for (const Queue* queue : {source_, dead_letters_}) {
     if (queue != nullptr && queue->jobs_.contains(job.content.number))
       breach.path[queue->name_] = UINT64_MAX;
@@ -344,7 +346,7 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
 void Queue::broken(const Breach& breach, Job& job, const std::string& text) {
   if (is_stray(job.content.number)) return;
   constexpr unsigned kOfPresence =
-      kNotLost | kLeaseHolds | kNoUnknownLease | kProgress | kTrueResponse;
+      kNotLost | kLeaseHolds | kNoUnknownLease | kProgress | kTrueResponse | kDeadLetterLeaves;
   if ((breach.promise & kOfPresence) != 0 && is_expiring(job))
     return lose_track(job.content.number, false);
   std::string report = cat("message ", job.content.number, " of ", name_, " with the key \"",

@@ -94,7 +94,7 @@ void Queue::compare(Job& job, const std::string& state, Span span,
   } else if (seen == kLeased) {
     promise = kNoUnknownLease;
   } else if (must_die(job)) {
-    promise = seen == 0 ? kProgress : kFailuresKept;
+    promise = seen == 0 ? kDeadLetterLeaves : kFailuresKept;
   } else if (seen == kReady) {
     promise = job.due_is_delay ? kDelayHolds : kWaitHolds;
   } else if (seen == kDelayed) {
