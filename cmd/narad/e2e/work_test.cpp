@@ -121,7 +121,7 @@ TEST_F(WorkerProcess, BadInput_ExitsOneBeforeAnyLease) {
 TEST_F(WorkerProcess, ProgramThatCannotRun_EndsTheWorkerAndUsesNoDelivery) {
   const Ran ran = sh("narad pub jobs 1; echo true >bare; chmod +x bare; narad work jobs -- ./bare");
   EXPECT_EQ(ran.exit.code, 1);
-  EXPECT_THAT(ran.err, HasSubstr("must name its interpreter"));
+  EXPECT_THAT(ran.err, HasSubstr("must name an installed interpreter"));
   EXPECT_THAT(output_of("narad sub jobs --count 1 -o jsonl"), HasSubstr(R"("delivery_count":1)"));
 }
 

@@ -83,7 +83,8 @@ class PostRunner final : public JobRunner {
       const std::unique_ptr<Stream> stream = co_await connect(env_, endpoint_);
       char first = 0;
       auto reading = read_some(*stream, asio::buffer(&first, 1));
-      co_return !co_await with_timeout(env_, kProbeHold, std::move(reading));
+      const auto read = co_await with_timeout(env_, kProbeHold, std::move(reading));
+      co_return !read || std::get<error_code>(*read) == asio::error::operation_aborted;
     } catch (const boost::system::system_error& error) {
       if (error.code() == asio::error::operation_aborted) throw;
     }

@@ -251,8 +251,8 @@ TEST_F(SimulatedWorker, OutageOfAnOrderedTopic_KillsTheJobBeforeItsLeaseEnds) {
 TEST_F(SimulatedWorker, TopicThatIsCreatedAgainAsOrdered_IsConsumedOneByOne) {
   options.concurrency = 4;
   options.until_empty = false;
-  at.emplace(1s, [this] { queue.refusal = Error(Errc::not_found, "no such topic"); });
-  at.emplace(3500ms, [this] {
+  at.emplace(3s, [this] { queue.refusal = Error(Errc::not_found, "no such topic"); });
+  at.emplace(6500ms, [this] {
     queue.refusal.reset();
     queue.ordered = true;  // its consumes now check their size
     queue.jobs = {{1s}, {1s}};
