@@ -9,7 +9,7 @@ namespace narad::cli::work {
 namespace {
 
 Task<void> accept_connections(Listener& listener, bool closes_them) {
-  for (std::vector<std::unique_ptr<Stream>> open;;) {
+  for (std::vector<std::unique_ptr<narad::Stream>> open;;) {
     open.push_back(co_await accept(listener));
     if (closes_them) open.clear();
   }
