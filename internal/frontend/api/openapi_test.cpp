@@ -7,6 +7,7 @@
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/schema_for_test.h"
 #include "pkg/json/document.h"
+#include "pkg/json/fields.h"
 #include "pkg/jsonschema/schema.h"
 
 namespace narad::api {

@@ -74,6 +74,18 @@ TEST(JobDefaults, BelowTheirFeatureLevels_ATopicIsStillCreated) {
   EXPECT_EQ(topic.keep_acked, 0);
 }
 
+TEST(JobDefaults, NewClusterThatIsRaisingItsLevel_GivesThemToItsFirstTopic) {
+  DefaultsFixture f(kBaseFeatureLevel);
+  f.broker.on_catch_up = [&f] {
+    const metastore::ViewPtr view = f.broker.view();
+    if (view->feature_level == kBaseFeatureLevel)
+      f.broker.apply(metastore::RaiseFeatureLevel{kSupportedFeatureLevel, view->versions.members});
+  };
+  const Topic topic = f.created("t");
+  EXPECT_EQ(topic.backoff(), (Backoff{1'000, 200, 300'000}));
+  EXPECT_EQ(topic.keep_acked, 3'600'000);
+}
+
 TEST(JobDefaults, AckThatMayHaveMeantAFailure_IsRefused) {
   DefaultsFixture f(kFreeingFeatureLevel);
   f.topic("t");

@@ -206,6 +206,9 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     auto denied = check_manage(call.caller, *context.broker.view(), body.value().parent);
     if (denied) co_return std::move(*denied);
   }
+  // In the first seconds of a cluster, the topic would otherwise get no backoff, and free nothing.
+  if (context.options.job_defaults && context.broker.view()->feature_level < kFreeingFeatureLevel)
+    (void)co_await refuse_below_level(context, kFreeingFeatureLevel);
   const bool replica = body.value().replica;
   const bool names_keep_acked = body.value().settings.keep_acked.has_value();
   const Inherited inherited{replica && !body.value().settings.retention_ms,
