@@ -90,6 +90,7 @@ Result<TopicInfo> read_topic(json::Value value) {
   r.field("redelivery_backoff_max_ms", t.redelivery_backoff_max_ms).field("paused", t.paused);
   r.field("deduplication_window_ms", t.deduplication_window_ms).field("ordered", t.ordered);
   r.field("deduplication_scope", t.deduplication_scope).field("fanout_only", t.fanout_only);
+  r.field("protected", t.is_protected);
   r.field("fair", t.fair).field("max_in_flight_per_key", t.max_in_flight_per_key);
   if (const auto rate = r.find("max_rate_per_key", json::Kind::number))
     t.max_rate_per_key = rate->as_double().value_or(0);
@@ -304,6 +305,7 @@ std::string encode_new_topic(const NewTopic& topic) {
   if (topic.max_in_flight_per_key != 0)
     w.member("max_in_flight_per_key", topic.max_in_flight_per_key);
   if (topic.max_rate_per_key != 0) w.member("max_rate_per_key", topic.max_rate_per_key);
+  if (topic.is_protected) w.member("protected", true);
   w.end_object();
   return w.take();
 }
@@ -359,6 +361,7 @@ std::string encode_topic_change(const TopicChange& change) {
   if (change.max_in_flight_per_key)
     w.member("max_in_flight_per_key", *change.max_in_flight_per_key);
   if (change.max_rate_per_key) w.member("max_rate_per_key", *change.max_rate_per_key);
+  if (change.is_protected) w.member("protected", *change.is_protected);
   w.end_object();
   return w.take();
 }

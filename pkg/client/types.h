@@ -124,6 +124,7 @@ struct TopicInfo {
   bool fair = false;
   std::int64_t max_in_flight_per_key = 0;  // 0 = no limit
   double max_rate_per_key = 0;             // deliveries per second; 0 = no limit
+  bool is_protected = false;
 };
 
 struct SchemaVersion {
@@ -185,6 +186,7 @@ struct NewTopic {
   bool fair = false;  // either limit implies it
   std::int64_t max_in_flight_per_key = 0;
   double max_rate_per_key = 0;  // deliveries per second
+  bool is_protected = false;
 };
 
 // 0 and empty mean "unchanged".
@@ -220,6 +222,7 @@ struct TopicChange {
   std::optional<bool> fair{};
   std::optional<std::int64_t> max_in_flight_per_key{};
   std::optional<double> max_rate_per_key{};
+  std::optional<bool> is_protected{};  // only an admin may turn it off
 };
 
 struct Received {

@@ -10,7 +10,7 @@ namespace {
 
 constexpr std::array kSent{kNothingChanged, kTopicNotFound,     kRecord,         kFeatureLevel,
                            kLevelRising,    kPurgeIncomplete,   kRedriveRunning, kDataMissing,
-                           kObjectStore,    kDeduplicationFull, kTopicFull,      kCompleteButFull};
+                           kObjectStore,    kDeduplicationFull, kTopicFull,      kCompleteButFull, kTopicProtected};
 
 }  // namespace
 

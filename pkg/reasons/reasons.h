@@ -28,6 +28,8 @@ inline constexpr ErrorReason kObjectStore{"object_store"};
 inline constexpr ErrorReason kDeduplicationFull{"deduplication_full"};
 // The topic has reached its max_backlog_messages or its max_size_bytes.
 inline constexpr ErrorReason kTopicFull{"topic_full"};
+// The request could discard the backlog of a protected topic.
+inline constexpr ErrorReason kTopicProtected{"topic_protected"};
 // Only between nodes: a follower has no space for records from before the caller's epoch, and its
 // process knows that its log has every record that was committed while it was in sync.
 inline constexpr ErrorReason kCompleteButFull{"complete_but_full"};

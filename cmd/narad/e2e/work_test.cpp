@@ -258,6 +258,20 @@ TEST_F(WorkerProcess, Discard_SettlesOnlyAfterAConditionAndAConfirmation) {
   EXPECT_THAT(peek(), AllOf(HasSubstr("Meier"), Not(HasSubstr("ller"))));
 }
 
+TEST_F(WorkerProcess, ProtectedQueue_RefusesEachCommandThatWouldEmptyIt) {
+  output_of("narad pub jobs kept; narad topic edit jobs --protected");
+  for (const char* command : {"rm jobs --force", "purge jobs --yes --partial",
+                              "discard jobs --contains kept --yes", "edit jobs --retention 1h"}) {
+    const Ran ran = sh(cat("narad topic ", command));
+    EXPECT_EQ(ran.exit.code, 1) << command;
+    EXPECT_THAT(ran.err, HasSubstr("narad topic edit jobs --protected=false")) << command;
+  }
+  EXPECT_EQ(output_of("narad topic purge jobs --dry-run"), "would purge 1 message from jobs\n");
+  EXPECT_THAT(output_of("narad topic ls"), HasSubstr("(protected)"));
+  output_of("narad work jobs --count 1 -- true");
+  output_of("narad topic edit jobs --protected=false; narad topic rm jobs --yes");
+}
+
 // The jobs run until the test creates the file `go`.
 class WorkerOnACluster : public WorkerProcess {
  protected:

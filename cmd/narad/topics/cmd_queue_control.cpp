@@ -171,8 +171,8 @@ CommandSpec topic_delete_message_command() {
           .summary = "Discard the unacked message with an id",
           .details =
               "Settles the message, whatever its state, so that no further consumer gets "
-              "it. A consumer that holds its lease is not stopped. narad replay still reads "
-              "the message until it expires, and fan-out children keep their copies.\n\n"
+              "it. A consumer that holds its lease is not stopped. Fan-out children keep their "
+              "copies. It cannot be undone: a topic with --keep-acked may free the message at once.\n\n"
               "All of the topic's messages with that id are deleted. If one is found where "
               "--partition and --offset say, the others are not searched for.\n\n"
               "The exit status is 1 if the message is unknown, settled or expired (http "

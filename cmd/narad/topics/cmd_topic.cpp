@@ -159,6 +159,7 @@ std::string role_text(const client::TopicInfo& t, bool for_terminal) {
   if (const std::chrono::milliseconds delay(t.fanout_delay_ms); delay.count() > 0)
     text += cat(" (delay ", for_terminal ? readable_duration(delay) : format_duration(delay), ")");
   if (t.deduplication_window_ms != 0) text += t.ordered ? " (ordered)" : " (deduplicated)";
+  if (t.is_protected) text += " (protected)";
   return t.paused ? text + " (paused)" : text;
 }
 
@@ -200,6 +201,7 @@ std::string topics_json(const std::vector<client::TopicInfo>& topics) {
     if (t.replica) w.member("replica", true);
     if (t.local_retention_ms != 0) w.member("local_retention_ms", t.local_retention_ms);
     if (t.paused) w.member("paused", true);
+    if (t.is_protected) w.member("protected", true);
     if (t.deduplication_window_ms != 0)
       w.member("deduplication_window_ms", t.deduplication_window_ms);
     if (t.ordered) w.member("ordered", true);

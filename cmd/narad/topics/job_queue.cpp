@@ -47,7 +47,7 @@ std::string first_difference(json::Value wanted, json::Value topic) {
     const auto [name, value] = wanted.member(i);
     const std::optional<json::Value> found = topic.find(name);
     const std::string_view asked = value.raw(), has = found ? found->raw() : "";
-    const bool is_off = asked == "0" || asked == "1" || asked == "null" || asked == R"("")";
+    const bool is_off = asked == "0" || asked == "1" || asked == "null" || asked == "false" || asked == R"("")";
     const bool is_same =
         asked == has || (!found && is_off) ||
         (name == "retention_ms" && asked == "-1" && has == "0") ||
@@ -127,12 +127,17 @@ Task<std::string> job_queue_note(Session& s) {
       cat(topic.name, s.args.flag("if-not-exists") ? " has these settings" : " is a job queue",
           ":\n  Its jobs ", kept_text(topic), ".\n  A failed job comes again ", backoff_text(topic),
           ".\n");
-  if (topic.max_deliveries == 0) co_return note + "  There is no limit on its deliveries.\n";
+  const std::string protection =
+      topic.is_protected ? "  It is protected.\n"
+                         : cat("  To guard it against a wrong deletion or purge, run narad topic edit ",
+                               topic.name, " --protected.\n");
+  if (topic.max_deliveries == 0)
+    co_return cat(note, "  There is no limit on its deliveries.\n", protection);
   note += cat("  After ", counted(topic.max_deliveries, "delivery", "deliveries"), ", it goes to ",
               topic.dead_letter_topic, ".\n");
   if (const auto dead = co_await s.client.topic(topic.dead_letter_topic))
     note += cat("  Its dead letters ", kept_text(dead.value()), ".\n");
-  co_return note;
+  co_return note + protection;
 }
 
 }  // namespace narad::cli

@@ -230,6 +230,13 @@ constexpr TopicSetting kTopicSettings[] = {
               "--fair (0 = no limit)",
               "must be a number of deliveries per second from 0.000001 to 1000000, or 0 for no "
               "limit"}},
+    {.name = "protected",
+     .field = NARAD_FIELD(t.is_protected),
+     .kind = SettingKind::boolean,
+     .level = kProtectionFeatureLevel,
+     .flag = {.name = "protected",
+              .help = "refuse to delete or purge the topic, to discard its messages and to shorten "
+                      "its retention, until an admin sets --protected=false"}},
 };
 
 #undef NARAD_FIELD

@@ -25,7 +25,7 @@
 //      topics, the reasons of nacks, the holders of leases, searches and snoozes
 //  14  the reports of partitions that do not know their counts yet and of the messages that a child
 //      has yet to get from its parent, the stored ends of waits, stragglers, spare turns, discards,
-//      and causes that hide the values in an error
+//      causes that hide the values in an error, and protected topics
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -60,6 +60,7 @@ inline constexpr std::uint64_t kTrueCountsFeatureLevel = 14;
 inline constexpr std::uint64_t kStragglersFeatureLevel = 14;
 inline constexpr std::uint64_t kSpareTurnsFeatureLevel = 14;
 inline constexpr std::uint64_t kDiscardFeatureLevel = 14;
+inline constexpr std::uint64_t kProtectionFeatureLevel = 14;
 inline constexpr std::uint64_t kSupportedFeatureLevel = 14;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;

@@ -4,6 +4,7 @@
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::sqs {
 namespace {
@@ -133,6 +134,8 @@ Error fault(Fault fault, std::string text) {
 }
 
 FaultInfo fault_of(const Error& error) {
+  // SDKs do not repeat this one.
+  if (error.has(reasons::kTopicProtected)) return info_of(Fault::access_denied);
   const int own = error.os_errno() - kFirstFaultErrno;
   return info_of(own >= 0 ? static_cast<Fault>(own) : fault_for(error.code()));
 }

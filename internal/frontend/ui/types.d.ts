@@ -167,7 +167,7 @@ interface Topic {
   paused?: boolean; created_at?: number; dead_letter_topic_deleted?: boolean; replication_factor?: number; min_in_sync?: number;
   redelivery_backoff_ms?: number; redelivery_backoff_multiplier?: number; redelivery_backoff_max_ms?: number;
   keep_acked_ms?: number; keep_acked_follows_retention?: boolean; max_backlog_messages?: number; max_size_bytes?: number;
-  fanout_only?: boolean; fair?: boolean; max_in_flight_per_key?: number; max_rate_per_key?: number;
+  protected?: boolean; fanout_only?: boolean; fair?: boolean; max_in_flight_per_key?: number; max_rate_per_key?: number;
   sqs_attributes?: Record<string, string>; tags?: Record<string, string>;
   max_in_flight_per_partition: number; max_acked_ahead_per_partition: number;
 }

@@ -50,6 +50,9 @@ Task<Result<messages::PurgeReport>> Service::discard(metastore::TopicRowPtr row,
   const Topic& topic = row->topic;
   // This node must know every member, and afterwards every partition that has got a message.
   NARAD_CO_TRY(co_await uses_.broker.catch_up());
+  if (!request.dry_run) {
+    NARAD_CO_TRY(check_protection(topic, "discard its messages"));
+  }
   messages::PurgeReport report = co_await empty_wals(topic, kDiscardWalWait);
   report.messages = 0;
   NARAD_CO_TRY(co_await uses_.broker.catch_up());

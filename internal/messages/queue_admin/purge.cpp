@@ -1,6 +1,7 @@
 // The part of Service that purges a topic. It relies on no clock. Every WAL first dispatches what
 // it had accepted, and then each owner settles its partition up to a high watermark read after
 // that.
+#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
@@ -163,11 +164,20 @@ Task<Result<std::uint64_t>> Service::purge_partition(const Topic& topic, Partiti
                                     {kPurgeRetryTimeout, AskPolicy::Skip::without_records}, ask);
 }
 
+Result<void> Service::check_protection(const Topic& topic, std::string_view action) const {
+  const metastore::TopicRowPtr now = uses_.metastore.view()->topics.get(topic.name);
+  if (!now || now->topic.incarnation != topic.incarnation) return no_such_topic();
+  return metastore::check_unprotected(now->topic, action);
+}
+
 Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
                                                    messages::PurgeRequest request) {
   const Topic& topic = row->topic;
   // This node must know every member, and afterwards every partition that has got a message.
   NARAD_CO_TRY(co_await uses_.broker.catch_up());
+  if (!request.dry_run) {
+    NARAD_CO_TRY(check_protection(topic, "purge it"));
+  }
   messages::PurgeReport report = co_await count_backlog(topic);
   const bool refuses = !request.dry_run && !request.partial;
   if (refuses && !report.obstacles.empty()) co_return refused_purge(report.obstacles);

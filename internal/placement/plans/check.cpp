@@ -6,6 +6,7 @@
 #include <unordered_map>
 #include <utility>
 
+#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
@@ -79,6 +80,9 @@ class Checker {
       refuse("not_a_replica", "it is a child, but not a replica");
     } else if (change.detach && child == nullptr) {
       refuse("no_such_topic", "it does not exist");
+    } else if (change.detach && linked && child->topic.is_protected) {
+      refuse("topic_protected",
+             metastore::check_unprotected(child->topic, "detach it").error().text());
     } else if (change.detach || linked) {
       if (change.detach && linked) out_.to_detach.push_back(change);
     } else if (child != nullptr) {

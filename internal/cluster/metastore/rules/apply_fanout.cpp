@@ -2,6 +2,7 @@
 // commands change a parent or a child.
 #include <algorithm>
 
+#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/apply_commands.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/retry_rules.h"
@@ -218,6 +219,8 @@ CommandResult run(State& state, RaftIndex index, const DetachChild& c) {
   if (child->topic.role != TopicRole::child || child->topic.attach_epoch != c.attach_epoch) {
     return refuse(ResultCode::not_found, cat(c.name, " was already detached"));
   }
+  if (auto allowed = check_unprotected(child->topic, "detach it from its parent"); !allowed)
+    return refuse(allowed.error());
   unlink_parent(state, index, child->topic);
   unlink_child(state, index, *child);
   state.versions.topics = index;

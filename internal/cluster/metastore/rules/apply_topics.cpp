@@ -1,6 +1,7 @@
 // Applies the commands that change topics, schemas and partition assignments.
 #include <algorithm>
 
+#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/metastore/rules/apply_commands.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
@@ -237,6 +238,8 @@ CommandResult run(State& state, RaftIndex index, const UpdateTopic& c) {
   if (old->topic.incarnation != c.incarnation) return other_incarnation(old->topic);
   TopicRow row = *old;
   copy_settings(c, row.topic);
+  if (auto allowed = check_protection_of_change(state, *old, row.topic); !allowed)
+    return refuse(allowed.error());
   row.topic.fair = row.topic.is_fair();
   if (c.fair == false && row.topic.fair) return invalid(std::string(kLimitsNeedFair));
   if (c.owner && !c.owner->empty() && !state.users.contains(*c.owner)) {
@@ -294,6 +297,8 @@ CommandResult run(State& state, RaftIndex index, const DeleteTopic& c) {
   const TopicRow* old = state.topics.find(c.name);
   if (old == nullptr) return topic_not_found();
   if (old->topic.incarnation != c.incarnation) return other_incarnation(old->topic);
+  if (auto allowed = check_protection_of_deletion(state, *old); !allowed)
+    return refuse(allowed.error());
   Topic topic = old->topic;
   const bool has_objects =
       std::ranges::any_of(old->assignments, &RemoteLog::may_have_objects, &Assignment::remote);

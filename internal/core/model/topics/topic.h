@@ -58,6 +58,7 @@ struct TopicSettings {
   Slot<bool> fair = {};
   Slot<std::int64_t> max_in_flight_per_key = {};  // 0: no limit
   Slot<std::int64_t> max_rate_per_key = {};       // in units of 1 / kRateUnit; 0: no limit
+  Slot<bool> is_protected = {};                   // no single request may discard its backlog
   friend bool operator==(const TopicSettings&, const TopicSettings&) = default;
 };
 

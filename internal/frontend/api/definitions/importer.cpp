@@ -233,6 +233,7 @@ Task<Result<void>> Importer::add_keys(const UserDefinition& wanted) {
 Result<metastore::TopicPatch> Importer::patch_of(const TopicDefinition& wanted) const {
   metastore::TopicPatch patch = wanted.settings;
   patch.partitions.reset();
+  if (patch.is_protected == false) patch.is_protected.reset();
   NARAD_TRY(resolve_settings(patch, default_topic(context_.options), kDefinitions));
   return patch;
 }
@@ -456,6 +457,8 @@ Task<Result<void>> Importer::write_notes(const TopicDefinition& wanted) {
   if (wanted.settings.owner && !t.owner.empty() && view()->users.size() > 0 &&
       !view()->users.contains(t.owner))
     notes.push_back(cat("the owner ", t.owner, " of topic ", t.name, " is not a user"));
+  if (wanted.settings.is_protected == false && t.is_protected)
+    notes.push_back(cat("topic ", t.name, " stays protected, because an import never lifts that"));
   if (wanted.settings.paused == true)
     notes.push_back(
         cat("topic ", t.name, " is paused, and delivers nothing until narad topic resume"));

@@ -45,10 +45,6 @@ std::string waiting_warning(std::chrono::milliseconds needed, std::chrono::milli
 
 }  // namespace
 
-bool shortens_retention(const Topic& topic, std::optional<std::int64_t> retention_ms) {
-  return retention_ms > 0 && (topic.retention_ms == 0 || retention_ms < topic.retention_ms);
-}
-
 Task<ChangeReport> report_retention(Context& context, metastore::TopicRowPtr topic,
                                     std::optional<std::int64_t> retention_ms, bool dry_run) {
   ChangeReport report;

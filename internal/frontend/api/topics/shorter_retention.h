@@ -4,13 +4,14 @@
 #include <cstdint>
 #include <optional>
 
+#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/frontend/api/context.h"
 #include "internal/frontend/api/topics/topic_json.h"
 
 namespace narad::api {
 
 // `retention_ms` is that of a TopicPatch.
-bool shortens_retention(const Topic& topic, std::optional<std::int64_t> retention_ms);
+using metastore::shortens_retention;
 
 // Returns an empty report unless the retention is shorter than the topic's. It never fails: the
 // warnings name the partitions that were not counted. Call it before the change is applied.

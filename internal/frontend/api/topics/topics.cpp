@@ -329,6 +329,16 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   if (auto denied = check_manage(call.caller, *before, name)) co_return std::move(*denied);
   const metastore::TopicRowPtr old = before->topics.get(name);
   if (old == nullptr) co_return topic_not_found_response();
+  if (change.settings.is_protected == false && !security::is_admin(call.caller)) {
+    if (old->topic.is_protected) co_return forbidden("only an admin can lift a topic's protection");
+    change.settings.is_protected.reset();  // this node may not have heard of a protection yet
+  }
+  // A protected child binds its parent.
+  if (change.settings.is_protected == true && !old->topic.is_protected &&
+      !old->topic.parent.empty()) {
+    auto denied = check_manage(call.caller, *before, old->topic.parent);
+    if (denied) co_return std::move(*denied);
+  }
   change.names_keep_acked = change.settings.keep_acked.has_value();
   keep_archive(old->topic, change.settings);
   call.details = describe_patch(old->topic, change.settings);

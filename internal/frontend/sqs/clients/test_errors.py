@@ -111,6 +111,13 @@ def test_change_of_a_purged_message(queue):
     assert_is(OLD + "MessageNotInflight", error_of(lambda: queue.change_message_visibility(ReceiptHandle=handle, VisibilityTimeout=5)))
 
 
+def test_protected_queue(node, queue):
+    node.call("PATCH", f"/v1/topics/{queue.name}", {"protected": True})
+    for call in queue.purge_queue, queue.delete_queue, lambda: queue.set_queue_attributes(Attributes={"MessageRetentionPeriod": "3600"}):
+        assert_is("AccessDenied", error_of(call))
+    node.call("PATCH", f"/v1/topics/{queue.name}", {"protected": False})
+
+
 def test_unknown_action(node, key):
     def rename(request):
         request.headers.replace_header("X-Amz-Target", "AmazonSQS.ListTopics")

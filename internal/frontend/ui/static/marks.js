@@ -59,6 +59,7 @@ export function tags(queue) {
     isFailing(queue) && tag('bad', 'failing'),
     deadLettersOf.length > 0 && tag(stats && stats.backlog > 0 ? 'bad' : 'plain', 'dead letters'),
     isUnattended(queue) && tag('warn', 'no consumers'),
+    topic.protected && tag('plain', 'protected'),
     topic.deduplication_window_ms !== undefined && tag('plain', topic.ordered ? 'ordered' : 'deduplicated'),
     topic.fair && tag('plain', 'fair'),
     topic.local_retention_ms !== undefined && tag('plain', 'tiered'),

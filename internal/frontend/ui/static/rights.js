@@ -4,7 +4,7 @@
 /** The feature levels that the page's actions need. */
 export const LEVEL = {
   retries: 5, replicas: 8, tiering: 9, queues: 10, accessKeys: 11, oneMessage: 12, ordering: 12, freeing: 13, fair: 13,
-  causes: 13, discard: 14,
+  causes: 13, discard: 14, protection: 14,
 };
 
 /**

@@ -118,6 +118,10 @@ const SETTINGS = [
     about: 'A message is settled as soon as all children have it, even if nobody has consumed it.',
   },
   {
+    name: 'protected', title: 'Protected', kind: 'switch', empty: 'no', reset: false, level: LEVEL.protection, rare: true,
+    about: 'Nobody can delete or purge it, or shorten its retention, until an admin turns this off.',
+  },
+  {
     name: 'owner', title: 'Owner', kind: 'text', empty: 'none', reset: '', level: LEVEL.oneMessage,
     about: 'The user who may change, purge and delete the topic.',
   },

@@ -1,0 +1,47 @@
+#include "internal/cluster/metastore/rules/protection_rules.h"
+
+#include "internal/cluster/metastore/rules/fanout_rules.h"
+#include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
+
+namespace narad::metastore {
+namespace {
+
+Result<void> check_with_children(const State& state, const TopicRow& row, std::string_view verb) {
+  NARAD_TRY(check_unprotected(row.topic, cat(verb, " it")));
+  for (const TopicRow* child : children_of(state, row)) {
+    NARAD_TRY(check_unprotected(
+        child->topic, cat(verb, " its parent ", row.topic.name, ", where its messages may wait")));
+  }
+  return ok();
+}
+
+}  // namespace
+
+bool shortens_retention(const Topic& topic, std::optional<std::int64_t> retention_ms) {
+  return retention_ms > 0 && (topic.retention_ms == 0 || retention_ms < topic.retention_ms);
+}
+
+Result<void> check_unprotected(const Topic& topic, std::string_view action) {
+  if (!topic.is_protected) return ok();
+  return Error(Errc::conflict, cat("topic ", topic.name, " is protected, so you cannot ", action,
+                                   ": an admin must first run narad topic edit ", topic.name,
+                                   " --protected=false"))
+      .with_reason(reasons::kTopicProtected)
+      .with_reason(reasons::kNothingChanged);
+}
+
+Result<void> check_protection_of_deletion(const State& state, const TopicRow& row) {
+  return check_with_children(state, row, "delete");
+}
+
+Result<void> check_protection_of_change(const State& state, const TopicRow& row,
+                                        const Topic& changed) {
+  if (changed.fanout_only && !row.topic.fanout_only) {
+    NARAD_TRY(check_unprotected(row.topic, "turn on fanout_only"));
+  }
+  if (!shortens_retention(row.topic, changed.retention_ms)) return ok();
+  return check_with_children(state, row, "shorten the retention of");
+}
+
+}  // namespace narad::metastore
