@@ -10,7 +10,8 @@ namespace {
 
 constexpr std::array kSent{kNothingChanged, kTopicNotFound,     kRecord,         kFeatureLevel,
                            kLevelRising,    kPurgeIncomplete,   kRedriveRunning, kDataMissing,
-                           kObjectStore,    kDeduplicationFull, kTopicFull,      kCompleteButFull, kTopicProtected};
+                           kObjectStore,    kDeduplicationFull, kTopicFull,      kCompleteButFull,
+                           kTopicProtected};
 
 }  // namespace
 

@@ -164,22 +164,23 @@ CommandSpec topic_message_command() {
 }
 
 CommandSpec topic_delete_message_command() {
-  return {.name = "delete-message",
-          .operands = "TOPIC ID",
-          .operands_min = 2,
-          .operands_max = 2,
-          .summary = "Discard the unacked message with an id",
-          .details =
-              "Settles the message, whatever its state, so that no further consumer gets "
-              "it. A consumer that holds its lease is not stopped. Fan-out children keep their "
-              "copies. It cannot be undone: a topic with --keep-acked may free the message at once.\n\n"
-              "All of the topic's messages with that id are deleted. If one is found where "
-              "--partition and --offset say, the others are not searched for.\n\n"
-              "The exit status is 1 if the message is unknown, settled or expired (http "
-              "404), or if the result is not certain (http 503).",
-          .flags = {kMessagePartition, kMessageOffset, kTextOutput},
-          .connects = true,
-          .run = in_a_session<delete_one_message>};
+  return {
+      .name = "delete-message",
+      .operands = "TOPIC ID",
+      .operands_min = 2,
+      .operands_max = 2,
+      .summary = "Discard the unacked message with an id",
+      .details =
+          "Settles the message, whatever its state, so that no further consumer gets "
+          "it. A consumer that holds its lease is not stopped. Fan-out children keep their "
+          "copies. It cannot be undone: a topic with --keep-acked may free the message at once.\n\n"
+          "All of the topic's messages with that id are deleted. If one is found where "
+          "--partition and --offset say, the others are not searched for.\n\n"
+          "The exit status is 1 if the message is unknown, settled or expired (http "
+          "404), or if the result is not certain (http 503).",
+      .flags = {kMessagePartition, kMessageOffset, kTextOutput},
+      .connects = true,
+      .run = in_a_session<delete_one_message>};
 }
 
 CommandSpec topic_reschedule_command() {

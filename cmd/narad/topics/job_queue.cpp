@@ -47,7 +47,8 @@ std::string first_difference(json::Value wanted, json::Value topic) {
     const auto [name, value] = wanted.member(i);
     const std::optional<json::Value> found = topic.find(name);
     const std::string_view asked = value.raw(), has = found ? found->raw() : "";
-    const bool is_off = asked == "0" || asked == "1" || asked == "null" || asked == "false" || asked == R"("")";
+    const bool is_off =
+        asked == "0" || asked == "1" || asked == "null" || asked == "false" || asked == R"("")";
     const bool is_same =
         asked == has || (!found && is_off) ||
         (name == "retention_ms" && asked == "-1" && has == "0") ||
@@ -128,9 +129,10 @@ Task<std::string> job_queue_note(Session& s) {
           ":\n  Its jobs ", kept_text(topic), ".\n  A failed job comes again ", backoff_text(topic),
           ".\n");
   const std::string protection =
-      topic.is_protected ? "  It is protected.\n"
-                         : cat("  To guard it against a wrong deletion or purge, run narad topic edit ",
-                               topic.name, " --protected.\n");
+      topic.is_protected
+          ? "  It is protected.\n"
+          : cat("  To guard it against a wrong deletion or purge, run narad topic edit ",
+                topic.name, " --protected.\n");
   if (topic.max_deliveries == 0)
     co_return cat(note, "  There is no limit on its deliveries.\n", protection);
   note += cat("  After ", counted(topic.max_deliveries, "delivery", "deliveries"), ", it goes to ",

@@ -6,11 +6,11 @@
 #include <unordered_map>
 #include <utility>
 
-#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/plan_rules.h"
+#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
 #include "internal/core/model/feature_level.h"
 #include "pkg/base/checksum.h"

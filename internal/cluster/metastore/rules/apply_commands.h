@@ -111,8 +111,8 @@ inline CommandResult refuse(ResultCode code, std::string text, ErrorReason reaso
 }
 // For an invalid_argument or conflict error of a rule.
 inline CommandResult refuse(const Error& error) {
-  return {error.code() == Errc::conflict ? ResultCode::conflict : ResultCode::invalid,
-          error.text(), std::monostate{}, reasons::encode(error)};
+  return {error.code() == Errc::conflict ? ResultCode::conflict : ResultCode::invalid, error.text(),
+          std::monostate{}, reasons::encode(error)};
 }
 inline CommandResult invalid(std::string text) {
   return refuse(ResultCode::invalid, std::move(text));

@@ -2,9 +2,9 @@
 // commands change a parent or a child.
 #include <algorithm>
 
-#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/apply_commands.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
+#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/retry_rules.h"
 #include "internal/core/model/feature_level.h"
 

@@ -1,13 +1,13 @@
 // Applies the commands that change topics, schemas and partition assignments.
 #include <algorithm>
 
-#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/metastore/rules/apply_commands.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/fault_rules.h"
 #include "internal/cluster/metastore/rules/move_history.h"
 #include "internal/cluster/metastore/rules/plan_tracking.h"
+#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
 #include "internal/cluster/metastore/rules/retry_rules.h"
 #include "internal/cluster/metastore/rules/topic_rules.h"

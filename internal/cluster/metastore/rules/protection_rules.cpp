@@ -24,9 +24,9 @@ bool shortens_retention(const Topic& topic, std::optional<std::int64_t> retentio
 
 Result<void> check_unprotected(const Topic& topic, std::string_view action) {
   if (!topic.is_protected) return ok();
-  return Error(Errc::conflict, cat("topic ", topic.name, " is protected, so you cannot ", action,
-                                   ": an admin must first run narad topic edit ", topic.name,
-                                   " --protected=false"))
+  return Error(Errc::conflict,
+               cat("topic ", topic.name, " is protected, so you cannot ", action,
+                   ": an admin must first run narad topic edit ", topic.name, " --protected=false"))
       .with_reason(reasons::kTopicProtected)
       .with_reason(reasons::kNothingChanged);
 }

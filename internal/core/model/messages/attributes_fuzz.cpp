@@ -24,6 +24,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   NARAD_ASSERT(tenant.priority >= kFirstPriority && tenant.priority <= kLastPriority);
   (void)check_headers(attributes.headers);
   if (const auto id = parse_message_id(bytes)) NARAD_ASSERT(parse_message_id(to_string(*id)) == id);
-  NARAD_ASSERT(pattern_of(bytes, Grouping::values).size() <= size);
+  NARAD_ASSERT(pattern_of(bytes, Grouping::long_numbers).size() <= size);
+  NARAD_ASSERT(pattern_of(bytes, Grouping::values).size() <= 2 * size);
   return 0;
 }

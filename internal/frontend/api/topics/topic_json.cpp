@@ -366,7 +366,8 @@ Result<TopicChange> parse_change(std::string body, const Options& options,
         "max_in_flight_per_partition, max_acked_ahead_per_partition, redelivery_backoff_ms, "
         "max_deliveries, dead_letter_topic, replication_factor, min_in_sync, owner, paused, "
         "deduplication_window_ms, deduplication_scope, keep_acked_ms, max_backlog_messages, "
-        "max_size_bytes, fanout_only, fair, max_in_flight_per_key, max_rate_per_key, protected or schema");
+        "max_size_bytes, fanout_only, fair, max_in_flight_per_key, max_rate_per_key, protected or "
+        "schema");
   }
   return change;
 }
