@@ -7,8 +7,7 @@
 namespace narad::metastore {
 namespace {
 
-Result<void> check_with_children(const State& state, const TopicRow& row, std::string_view verb) {
-  NARAD_TRY(check_unprotected(row.topic, cat(verb, " it")));
+Result<void> check_children(const State& state, const TopicRow& row, std::string_view verb) {
   for (const TopicRow* child : children_of(state, row)) {
     NARAD_TRY(check_unprotected(
         child->topic, cat(verb, " its parent ", row.topic.name, ", where its messages may wait")));
@@ -32,7 +31,8 @@ Result<void> check_unprotected(const Topic& topic, std::string_view action) {
 }
 
 Result<void> check_protection_of_deletion(const State& state, const TopicRow& row) {
-  return check_with_children(state, row, "delete");
+  NARAD_TRY(check_unprotected(row.topic, "delete it"));
+  return check_children(state, row, "delete");
 }
 
 Result<void> check_protection_of_change(const State& state, const TopicRow& row,
@@ -41,7 +41,8 @@ Result<void> check_protection_of_change(const State& state, const TopicRow& row,
     NARAD_TRY(check_unprotected(row.topic, "turn on fanout_only"));
   }
   if (!shortens_retention(row.topic, changed.retention_ms)) return ok();
-  return check_with_children(state, row, "shorten the retention of");
+  NARAD_TRY(check_unprotected(row.topic, "shorten its retention"));
+  return check_children(state, row, "shorten the retention of");
 }
 
 }  // namespace narad::metastore
