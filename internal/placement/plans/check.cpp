@@ -80,11 +80,12 @@ class Checker {
       refuse("not_a_replica", "it is a child, but not a replica");
     } else if (change.detach && child == nullptr) {
       refuse("no_such_topic", "it does not exist");
-    } else if (change.detach && linked && child->topic.is_protected) {
-      refuse("topic_protected",
-             metastore::check_unprotected(child->topic, "detach it").error().text());
+    } else if (change.detach && linked) {
+      const Result<void> allowed = metastore::check_protection_of_detaching(state_, child->topic);
+      if (!allowed) refuse("topic_protected", allowed.error().text());
+      if (allowed) out_.to_detach.push_back(change);
     } else if (change.detach || linked) {
-      if (change.detach && linked) out_.to_detach.push_back(change);
+      return;  // it is as the plan wants it
     } else if (child != nullptr) {
       refuse("topic_exists", "another topic has that name");
     } else {

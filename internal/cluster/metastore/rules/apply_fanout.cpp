@@ -219,7 +219,7 @@ CommandResult run(State& state, RaftIndex index, const DetachChild& c) {
   if (child->topic.role != TopicRole::child || child->topic.attach_epoch != c.attach_epoch) {
     return refuse(ResultCode::not_found, cat(c.name, " was already detached"));
   }
-  if (auto allowed = check_unprotected(child->topic, "detach it from its parent"); !allowed)
+  if (auto allowed = check_protection_of_detaching(state, child->topic); !allowed)
     return refuse(allowed.error());
   unlink_parent(state, index, child->topic);
   unlink_child(state, index, *child);

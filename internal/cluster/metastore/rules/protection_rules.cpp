@@ -15,6 +15,13 @@ Result<void> check_children(const State& state, const TopicRow& row, std::string
   return ok();
 }
 
+// The backlog of a parent with fanout_only is what its children have yet to get.
+Result<void> check_parent(const State& state, const Topic& child, std::string_view verb) {
+  const TopicRow* parent = state.topics.find(child.parent);
+  if (parent == nullptr || !parent->topic.fanout_only) return ok();
+  return check_unprotected(parent->topic, cat(verb, " its child ", child.name));
+}
+
 }  // namespace
 
 bool shortens_retention(const Topic& topic, std::optional<std::int64_t> retention_ms) {
@@ -32,7 +39,13 @@ Result<void> check_unprotected(const Topic& topic, std::string_view action) {
 
 Result<void> check_protection_of_deletion(const State& state, const TopicRow& row) {
   NARAD_TRY(check_unprotected(row.topic, "delete it"));
+  NARAD_TRY(check_parent(state, row.topic, "delete"));
   return check_children(state, row, "delete");
+}
+
+Result<void> check_protection_of_detaching(const State& state, const Topic& child) {
+  NARAD_TRY(check_unprotected(child, "detach it from its parent"));
+  return check_parent(state, child, "detach");
 }
 
 Result<void> check_protection_of_change(const State& state, const TopicRow& row,

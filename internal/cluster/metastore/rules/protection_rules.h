@@ -14,7 +14,8 @@ bool shortens_retention(const Topic& topic, std::optional<std::int64_t> retentio
 // `action` completes the sentence "you cannot ...".
 Result<void> check_unprotected(const Topic& topic, std::string_view action);
 
-// These two also guard the messages that wait in the topic for a protected child.
+// These also guard the messages that wait in a parent for a child.
+Result<void> check_protection_of_detaching(const State& state, const Topic& child);
 Result<void> check_protection_of_deletion(const State& state, const TopicRow& row);
 // The protection before the change counts, so one change cannot both lift it and shorten the
 // retention.

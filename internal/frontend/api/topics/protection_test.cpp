@@ -52,6 +52,14 @@ TEST(ProtectedTopic, AsAChild_BindsItsParent) {
   EXPECT_EQ(f.remove("/v1/topics/t/children/plain").status, 204);
 }
 
+TEST(ProtectedTopic, WithFanoutOnly_KeepsItsChildren) {
+  ProtectionFixture f;
+  f.topic("p", R"(,"fanout_only":true,"protected":true)");
+  f.topic("c", R"(,"parent":"p")");
+  expect_protection(f.remove("/v1/topics/c"));
+  expect_protection(f.remove("/v1/topics/p/children/c"));
+}
+
 TEST(ProtectedTopic, Import_TurnsItOnButNeverOff) {
   ProtectionFixture f;
   const auto import = [&f](std::string_view topic) {

@@ -116,8 +116,9 @@ bool Queue::check_delivery(Job& job, const Sighting& seen, const Response& respo
 
 std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Response& response,
                                     bool is_alone) {
-  // The last consume may have leased messages on a second node, which it is still giving back.
-  if (settings_.partitions > 1 && !consumes_.empty() &&
+  // The last consume may have leased messages in a second call, which it is still giving back. It
+  // makes one for another partition, or for the next turn of a fair topic.
+  if ((settings_.partitions > 1 || settings_.fair) && !consumes_.empty() &&
       consumes_.back().span.to + 1s > response.span.from)
     is_alone = false;
   consumes_.push_back({Moment::Of::consume, response.span, response.via});
