@@ -183,7 +183,7 @@ foreach(dir
     internal/offline/salvage internal/offline/fsck internal/offline/repair internal/offline/quorum_recovery
     internal/operations/interface internal/operations/quarantine internal/operations/rollback_watch
     internal/operations/admin internal/operations/findings internal/operations/monitor
-    internal/operations/store_admin
+    internal/operations/store_admin internal/operations/backup
     internal/frontend/ui internal/frontend/responses internal/frontend/api internal/frontend/sqs
     internal/node
     internal/testing/nodetest internal/testing/simtest internal/testing/tidy

@@ -3,7 +3,8 @@ narad_directory(
     internal/core/model internal/core/config internal/cluster/metastore internal/security
     internal/storage/datadir internal/placement/plans internal/offline/salvage internal/offline/fsck
     internal/offline/repair internal/offline/quorum_recovery internal/operations/findings
-    internal/operations/monitor internal/frontend/responses internal/node cmd/narad/loadgen
+    internal/operations/monitor internal/operations/backup internal/frontend/responses internal/node
+    cmd/narad/loadgen
   EXT asio openssl
   TEST_DEPS pkg/sim internal/core/metrics internal/frontend/api
   EXCLUDE main.cpp

@@ -45,6 +45,25 @@ Sha256 sha256(ByteView bytes) {
   return digest;
 }
 
+Sha256Stream::Sha256Stream() : context_(EVP_MD_CTX_new(), EVP_MD_CTX_free) {
+  const bool done = context_ && EVP_DigestInit(context_.get(), sha256_algorithm()) == 1;
+  NARAD_ASSERT(done, "out of memory for SHA-256");
+}
+
+void Sha256Stream::add(ByteView bytes) {
+  const int done = EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size());
+  NARAD_ASSERT(done == 1, "SHA-256 has failed");
+}
+
+Sha256 Sha256Stream::digest() const {
+  Sha256 digest;
+  const Sha256Stream copy;
+  const bool done = EVP_MD_CTX_copy_ex(copy.context_.get(), context_.get()) == 1 &&
+                    EVP_DigestFinal_ex(copy.context_.get(), digest.data(), nullptr) == 1;
+  NARAD_ASSERT(done, "out of memory for SHA-256");
+  return digest;
+}
+
 Sha256 hmac_sha256(ByteView key, std::string_view message) {
   Sha256 digest;
   // Making a context takes longer than the HMAC of a short message.

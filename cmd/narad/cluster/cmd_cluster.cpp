@@ -1,4 +1,5 @@
 // The group `narad cluster`, and its commands `rebalance` and `explain`.
+#include "cmd/narad/backup/commands.h"
 #include "cmd/narad/cluster/cluster_view.h"
 #include "cmd/narad/cluster/commands.h"
 #include "cmd/narad/common/flags.h"
@@ -54,6 +55,8 @@ CommandSpec cluster_group() {
   group.children = {
       cluster_init_command(),
       doctor_command(),
+      backup_command(),
+      restore_command(),
       export_command(),
       import_command(),
       members_command(),

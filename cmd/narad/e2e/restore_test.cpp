@@ -1,4 +1,4 @@
-// Runs the commands of docs/operate/backup.md on one member of a three-node cluster.
+// Runs the commands of docs/operate/backup.md and stopped-backup.md on a three-node cluster.
 #include <gmock/gmock.h>
 
 #include "cmd/narad/e2e/manual_page_for_test.h"
@@ -37,37 +37,63 @@ commit 0 before-the-backup
 
 TEST(BackupAndRestore, EveryCommandOfThePage_ReturnsAMemberToItsBackup) {
   const Ran ran =
-      run_on_manual_cluster("docs/operate/backup.md",
+      run_on_manual_cluster("docs/operate/stopped-backup.md",
                             {.setup = kSetup, .env = {}, .sections = {"Take a backup", "Restore"}});
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_THAT(ran.out, HasSubstr(R"({"status":"ready")"));
   EXPECT_THAT(ran.out, HasSubstr(R"("high_watermark":1,)"));
 }
 
-TEST(BackupAndRestore, DeletedTopic_GetsItsUnackedMessagesBackWithoutAnOutage) {
+TEST(BackupAndRestore, CommandsOfTheManual_BringBackADeletedTopic) {
   const Ran ran =
       run_with_own_addresses(commands_of("docs/getting-started.md", {"Start a cluster"}) + R"sh(
-narad topic add orders
-for p in 0 1 2; do narad pub orders "order $p" --partition $p; done
-for p in 0 1 2; do until grep -rqs "order $p" n1/var/lib/narad/topics; do sleep 0.1; done; done
-narad cluster export >definitions.json
-# The first node to stop lacks order 3.
-kill ${pid[1]}; wait ${pid[1]}
-url=https://127.0.0.3:7942
-until api /v1/topics/orders/produce?partition=0 -d "order 3"; do sleep 0.1; done
-until grep -rqs "order 3" n3/var/lib/narad/topics; do sleep 0.1; done
-kill ${pid[2]} ${pid[3]}; wait
-check=$PWD/backup; mkdir "$check"
-for n in 1 2 3; do cp -a n$n/var/lib/narad "$check/n$n"; done
-for n in 1 2 3; do start $n; done
-narad cluster safe-to-stop n1 --wait 2m  # begins before any node is ready
-narad topic rm orders --yes
-narad cluster import definitions.json
-)sh" + commands_of("docs/operate/backup.md", {"Restore one topic"}) +
-                             "narad sub orders --count 4");
+narad topic add orders --jobs
+seq 3 | sed 's/^/order /' | narad pub orders --lines
+)sh" + commands_of("docs/operate/backup.md", {"Take a backup"}) +
+                             "narad topic rm orders --yes\n" +
+                             commands_of("docs/operate/backup.md", {"Restore one topic"}) + R"sh(
+narad sub orders --count 6 | grep -o 'order [0-9]' | sort | xargs echo
+)sh");
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
-  for (const char* order : {"order 0", "order 1", "order 2", "order 3"})
-    EXPECT_THAT(ran.out, HasSubstr(order));
+  EXPECT_THAT(ran.out, HasSubstr("order 1 order 1 order 2 order 2 order 3 order 3"));
+}
+
+TEST(BackupAndRestore, BadFilesAndOptions_ChangeNothing) {
+  const Ran ran =
+      run_with_own_addresses(commands_of("docs/getting-started.md", {"Start a cluster"}) + R"sh(
+fails() { local wanted=$1 status=0; shift; "$@" 2>&1 || status=$?; [ $status = $wanted ]; }
+narad topic add orders
+narad pub orders 'order 1'
+mkdir b; cd b
+narad cluster backup good
+narad cluster backup - >piped
+narad cluster restore piped --check >/dev/null
+stat -c 'mode %a' good
+fails 1 narad cluster backup good
+fails 1 narad cluster backup other --topic 'mail-*'
+fails 1 narad cluster restore good
+narad topic rm orders --yes
+head -n -1 good >cut; fails 1 narad cluster restore cut
+sed 's/order 1/order 2/' good >altered; fails 1 narad cluster restore altered
+fails 1 narad cluster restore <(cat good)
+fails 1 narad cluster restore good --replication-factor 5
+fails 1 narad cluster restore good --progress /nowhere/progress
+fails 2 narad cluster restore good --check --append
+narad cluster restore good --dry-run >/dev/null
+fails 1 narad topic info orders
+narad cluster restore good >/dev/null
+kill -9 ${pid[3]}
+fails 1 narad cluster backup whole --retry-for 0
+fails 1 narad cluster backup part --retry-for 0 --partial
+fails 1 narad cluster restore part --check -o text
+echo files: $(ls -A)
+)sh");
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  for (const char* text :
+       {"mode 600", "never overwrites", "no topic matches", "add --append", "lacks its last line",
+        "SHA-256 does not match", "not a regular file", "name a writable file", "node n3",
+        "INCOMPLETE backup", "files: altered cut good part piped\n"})
+    EXPECT_THAT(ran.out, HasSubstr(text));
 }
 
 }  // namespace

@@ -60,7 +60,7 @@ Task<bool> AddressCheck::check(std::string node, Endpoint at, std::string own_ad
           co_await caller_.call_address(former.value(), peer::Lane::control, ask, deadline);
       if (!twin && twin.error().has(peer::kSameNodeId) && !std::exchange(is_copy_, true)) {
         // Operator: A process with this node's id answers at its former address. That is normal in
-        // a [rehearsal](operate/backup.md#rehearse-a-restore). If the node was to move,
+        // a [rehearsal](operate/stopped-backup.md#rehearse-a-restore). If the node was to move,
         // stop the old process and restart this one.
         NARAD_LOG_WARN(env_.log,
                        "this node is a copy of one that is running; it calls only the addresses "

@@ -32,6 +32,11 @@ RouteSpec plan_query(std::string_view pattern, RouteHandler handler, http::Route
   return {pattern, handler, options, Right::any_user, {}, kPlansFeatureLevel};
 }
 
+// A route that reads a topic for a backup, and changes nothing.
+RouteSpec backup_read(std::string_view pattern, RouteHandler handler, http::RouteOptions options) {
+  return {pattern, handler, options, Right::admin, {}, kBackupFeatureLevel};
+}
+
 }  // namespace
 
 std::vector<RouteSpec> route_table(const Options& options) {
@@ -171,6 +176,9 @@ std::vector<RouteSpec> route_table(const Options& options) {
       {"POST /v1/cluster/export", export_definitions, json, Right::admin, "cluster.export"},
       {"POST /v1/cluster/import", import_definitions, body_of(kDefinitionsBytesMax), Right::admin,
        "cluster.import", kFairQueueFeatureLevel},
+      backup_read("GET /v1/cluster/backup/{topic}/positions", backup_positions, json),
+      backup_read("GET /v1/cluster/backup/{topic}/ends", backup_ends, json),
+      backup_read("POST /v1/cluster/backup/{topic}/{partition}/records", backup_records, json),
       {"POST /v1/cluster/store/claim", claim_store, json, Right::admin, "cluster.store.claim",
        kStoreWriterFeatureLevel},
       {"POST /v1/cluster/store/adopt", adopt_store, json, Right::admin, "cluster.store.adopt",

@@ -79,6 +79,9 @@ Task<http::Response> list_consumers(Context& context, http::Request request);
 // purge.cpp
 Task<http::Response> purge(Context& context, http::Request request);
 Task<http::Response> discard(Context& context, http::Request request);
+Task<http::Response> backup_positions(Context& context, http::Request request);
+Task<http::Response> backup_ends(Context& context, http::Request request);
+Task<http::Response> backup_records(Context& context, http::Request request);
 // redrives.cpp
 Task<http::Response> start_redrive(Context& context, http::Request request);
 Task<http::Response> list_redrives(Context& context, http::Request request);

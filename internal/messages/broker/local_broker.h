@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/metastore.h"
+#include "internal/core/model/queues/backup_state.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/queue_messages.h"
 #include "internal/messages/broker/fair_turns.h"
@@ -131,6 +132,13 @@ class LocalBroker {
                                                   Incarnation incarnation) const;
   // Returns once the acks so far are on disk. Waits a few seconds for the followers to have them.
   Task<Result<void>> store_acks(TopicPartition id, Incarnation incarnation);
+
+  // ---- Reading for a backup (local_backup.cpp). Errors are as above.
+
+  Task<Result<PartitionPositions>> backup_positions(BackupCall call);
+  // Returns a line with a BackupPageHead, and then one for each record. It covers the first of the
+  // call's offsets, up to about 1 MiB.
+  Task<Result<std::string>> backup_records(BackupCall call);
 
   // ---- Freeing settled messages (local_freeing.cpp). Errors are as above.
 

@@ -5,6 +5,7 @@
 #include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
+#include "internal/messages/formats/backup_json.h"
 
 namespace narad::broker {
 namespace {
@@ -129,6 +130,25 @@ Task<http::Response> discard(LocalBroker* local, http::Request request) {
   co_return progress ? answer(wire::encode(progress.value())) : refuse(progress.error());
 }
 
+Result<BackupCall> decode_backup_call(std::string_view body) {
+  return json::decode<BackupCall>({.what = "the call"}, body, formats::describe_backup_call);
+}
+
+Task<http::Response> backup_positions(LocalBroker* local, http::Request request) {
+  auto call = decode_backup_call(request.body);
+  if (!call) co_return refuse(call.error());
+  const auto positions = co_await local->backup_positions(std::move(call.value()));
+  if (!positions) co_return refuse(positions.error());
+  co_return answer(json::encode(positions.value(), formats::describe_positions));
+}
+
+Task<http::Response> backup_records(LocalBroker* local, http::Request request) {
+  auto call = decode_backup_call(request.body);
+  if (!call) co_return refuse(call.error());
+  auto page = co_await local->backup_records(std::move(call.value()));
+  co_return page ? answer(std::move(page).value()) : refuse(page.error());
+}
+
 Task<http::Response> search(LocalBroker* local, http::Request request) {
   auto call = wire::decode_search(request.body);
   if (!call) co_return refuse(call.error());
@@ -207,6 +227,8 @@ void add_broker_routes(peer::Server& server, LocalBroker& local, LongPollNotifie
   add("POST /peer/v1/peek", peek);
   add("POST /peer/v1/purge", purge);
   add("POST /peer/v1/discard", discard);
+  add("POST /peer/v1/backup/positions", backup_positions);
+  add("POST /peer/v1/backup/records", backup_records);
   add("POST /peer/v1/search", search);
   add("POST /peer/v1/change", change, settlements);
   add("POST /peer/v1/wait-span", wait_span);

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include "internal/core/wire/refusal.h"
+#include "internal/messages/formats/backup_json.h"
 #include "pkg/base/text.h"
 
 namespace narad::broker {
@@ -162,6 +163,20 @@ Task<Result<wire::DiscardProgress>> RemoteOwners::discard(std::string node,
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/discard",
                                        wire::encode(call), kChangeDeadline));
   co_return wire::decode_discard_progress(body);
+}
+
+Task<Result<PartitionPositions>> RemoteOwners::backup_positions(std::string node, BackupCall call) {
+  NARAD_CO_TRY(auto body,
+               co_await ask(std::move(node), peer::Lane::data, "/peer/v1/backup/positions",
+                            json::encode(call, formats::describe_backup_call), kChangeDeadline));
+  co_return json::decode<PartitionPositions>({.what = "the positions"}, body,
+                                             formats::describe_positions);
+}
+
+// The owner may have to wait for the object store.
+Task<Result<std::string>> RemoteOwners::backup_records(std::string node, BackupCall call) {
+  return ask(std::move(node), peer::Lane::data, "/peer/v1/backup/records",
+             json::encode(call, formats::describe_backup_call), kChangeDeadline);
 }
 
 Task<Result<PeekPage>> RemoteOwners::search(std::string node, wire::SearchCall call) {

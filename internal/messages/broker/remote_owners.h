@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "internal/cluster/peer/peers.h"
+#include "internal/core/model/queues/backup_state.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/queue_messages.h"
 #include "internal/messages/interface/broker.h"
@@ -39,6 +40,8 @@ class RemoteOwners {
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
   Task<Result<std::uint64_t>> purge(std::string node, wire::PurgeCall call);
   Task<Result<wire::DiscardProgress>> discard(std::string node, wire::DiscardCall call);
+  Task<Result<PartitionPositions>> backup_positions(std::string node, BackupCall call);
+  Task<Result<std::string>> backup_records(std::string node, BackupCall call);
   Task<Result<PeekPage>> search(std::string node, wire::SearchCall call);
   Task<Result<std::uint64_t>> change(std::string node, wire::ChangeCall call);
   Task<Result<std::uint64_t>> wait_span(std::string node, wire::WaitSpanCall call);

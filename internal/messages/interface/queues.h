@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
+#include "internal/core/model/queues/backup_state.h"
 #include "internal/core/model/queues/expiring.h"
 #include "internal/core/model/queues/queue.h"
 #include "pkg/async/task.h"
@@ -138,6 +139,17 @@ class Queues {
   // Lists up to `most` keys within a few seconds. REQUIRES: the topic is fair.
   virtual Task<TopicKeys> keys(metastore::TopicRowPtr topic, std::uint32_t most,
                                KeyOrder order) = 0;
+
+  // These are the steps of a backup. They change nothing, and need feature level 14. The first two
+  // complete a barrier, and report what they cannot read as obstacles. Errors: not_found, and
+  // unavailable.
+  virtual Task<Result<TopicBackupState>> backup_positions(std::string topic) = 0;
+  // The ends cover every message that was accepted before the call.
+  virtual Task<Result<TopicBackupState>> backup_ends(std::string topic) = 0;
+  // See LocalBroker::backup_records(). Also fails with gone if the partition has given up records
+  // since the request's `given_up_at`.
+  virtual Task<Result<std::string>> backup_records(TopicPartition id,
+                                                   BackupRecordsRequest request) = 0;
 
   // Waits up to `timeout` until the messages that this node has accepted for the topic have reached
   // their partitions. Returns whether they have.

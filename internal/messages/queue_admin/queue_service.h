@@ -57,6 +57,10 @@ class Service final : public messages::Queues {
                                           std::int64_t retention_ms) override;
   Task<messages::TopicKeys> keys(metastore::TopicRowPtr topic, std::uint32_t most,
                                  KeyOrder order) override;
+  Task<Result<TopicBackupState>> backup_positions(std::string topic) override;
+  Task<Result<TopicBackupState>> backup_ends(std::string topic) override;
+  Task<Result<std::string>> backup_records(TopicPartition id,
+                                           BackupRecordsRequest request) override;
   Task<bool> await_own_messages(metastore::TopicRowPtr topic,
                                 std::chrono::milliseconds timeout) override;
   Task<Result<void>> admit_delayed(metastore::TopicRowPtr topic, PartitionId partition) override {
@@ -105,6 +109,15 @@ class Service final : public messages::Queues {
   Task<bool> remember_deletion(const Topic& topic, MessageId id, Deadline margin);
   // Waits until the owner has applied `index`, and has committed the batches that came before.
   Task<Result<void>> await_commits(const Topic& topic, PartitionId partition, RaftIndex index);
+
+  // These are in backup.cpp.
+  enum class BackupPart : std::uint8_t { positions, end };
+  // Returns the topic after a barrier.
+  Task<Result<metastore::TopicRowPtr>> current_topic(std::string name);
+  Task<Result<TopicBackupState>> read_for_backup(std::string name, BackupPart part);
+  // Fills in the partition's entry of `out`.
+  Task<Result<void>> read_for_backup(const Topic& topic, PartitionId partition, BackupPart part,
+                                     TopicBackupState& out);
 
   // This is in discard.cpp. It adds its count or its obstacle to `report`.
   Task<bool> discard_in(const Topic& topic, wire::DiscardCall call, messages::PurgeReport& report);

@@ -163,7 +163,7 @@ Task<void> RestoreWatch::check(wire::Progress before) {
   trouble_ = cat("restored: this node has lost at least ", summary,
                  "; it was probably restored from a snapshot or backup");
   // Operator: Other members [remember longer
-  // logs](operate/backup.md#an-unplanned-restore). If the node was not
+  // logs](operate/stopped-backup.md#an-unplanned-restore). If the node was not
   // restored, check the disk.
   NARAD_LOG_ERROR(env_.log,
                   "this node has lost data that it had stored; it was probably restored from a "
@@ -173,7 +173,7 @@ Task<void> RestoreWatch::check(wire::Progress before) {
     // The other replicas supply the records, and the owner reports it if none has them.
     if (replicated_row(*parts_.metastore.view(), records.partition) != nullptr) continue;
     // Operator: `first_offset` to `last_offset` are gone. See [What a restore
-    // loses](operate/backup.md#restore).
+    // loses](operate/stopped-backup.md#restore).
     NARAD_LOG_ERROR(env_.log, "a partition has lost committed records",
                     {"partition", to_string(records.partition)}, {"first_offset", records.from},
                     {"last_offset", records.to.value() - 1});

@@ -70,7 +70,7 @@ bool log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
     }
     if (dispatched) {
       // Operator: The disk lost data that it had reported as synced. Replace it, and [restore from
-      // a backup](operate/backup.md).
+      // a backup](operate/stopped-backup.md).
       NARAD_LOG_ERROR(
           env.log,
           "recovery truncated damaged records that the ingress WAL had already dispatched; they "

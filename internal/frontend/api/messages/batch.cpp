@@ -46,6 +46,12 @@ Result<std::string> base64_field(std::string_view name, json::Value value) {
   return to_text(*bytes);
 }
 
+Result<bool> switch_field(std::string_view name, std::optional<json::Value> value) {
+  if (!value || value->is(json::Kind::null)) return false;
+  if (!value->is(json::Kind::boolean)) return bad_input(cat(name, " is not true or false"));
+  return value->as_bool();
+}
+
 Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   NARAD_TRY(check_json_size(line));
   auto document = json::Document::parse(std::string(line), json::kPayloadDepthMax);
@@ -53,7 +59,7 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   const json::Value object = document.value().root();
   if (!object.is(json::Kind::object)) return bad_input("invalid json: expected an object");
   std::optional<json::Value> key, key_base64, value, value_base64, headers, delay_ms, deliver_at,
-      id, deduplication_id, priority, dead_letter;
+      id, deduplication_id, priority, dead_letter, returned, generated_key;
   for (std::size_t i = 0; i < object.size(); ++i) {
     const json::Member m = object.member(i);
     const auto is = [&m](std::string_view name) { return http::equal_ignoring_case(m.name, name); };
@@ -68,6 +74,8 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
                                               : is("deduplication_id") ? &deduplication_id
                                               : is("priority")         ? &priority
                                               : is("dead_letter")      ? &dead_letter
+                                              : is("returned")         ? &returned
+                                              : is("generated_key")    ? &generated_key
                                                                        : nullptr;
     if (field == nullptr) return unknown_field(m.name);
     if (*field && (*field)->raw() != m.value.raw()) return repeated_field(m.name);
@@ -101,6 +109,8 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   if (dead_letter && !dead_letter->is(json::Kind::null)) {
     NARAD_TRY(record.origins, parse_origins(*dead_letter));
   }
+  NARAD_TRY(record.returned, switch_field("returned", returned));
+  NARAD_TRY(record.generated_key, switch_field("generated_key", generated_key));
   return record;
 }
 

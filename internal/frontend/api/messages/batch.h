@@ -19,7 +19,7 @@
 // the payload's JSON text, byte for byte, so a string keeps its quotes.
 //
 // Both JSON formats also take `headers`, `id`, `deduplication_id`, `priority`, and `delay_ms` or
-// `deliver_at`. NDJSON also takes `dead_letter` (origins.h).
+// `deliver_at`. NDJSON also takes `dead_letter` (origins.h), `returned` and `generated_key`.
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -56,6 +56,8 @@ struct BatchRecord {
   bool id_is_new = false;                      // this node has made it
   bool chosen_key = false;                     // see MessageAttributes
   std::vector<DeadLetterOrigin> origins = {};  // ndjson only
+  bool returned = false;       // ndjson only: the topic and its children have had the message
+  bool generated_key = false;  // ndjson only: a node has generated the key
   // What accept() has learned from a topic with a deduplication window.
   bool duplicate = false;
   Offset offset{0};
@@ -63,7 +65,7 @@ struct BatchRecord {
   bool is_delayed() const { return delay && delay->count() > 0; }
   bool has_large_headers() const { return bytes_of(headers) > kHeadersBytesMax; }
   bool needs_queue_level() const {
-    return !headers.empty() || is_delayed() || !id.empty() || !origins.empty();
+    return !headers.empty() || is_delayed() || !id.empty() || !origins.empty() || returned;
   }
 };
 

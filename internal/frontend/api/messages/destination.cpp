@@ -77,12 +77,13 @@ Task<Result<void>> store_unless_full(Context& context, const Destination& to,
 
 }  // namespace
 
-Result<Destination> find_destination(Context& context, const std::string& name) {
+Result<Destination> find_destination(Context& context, const std::string& name, bool takes_back) {
   const metastore::ViewPtr view = context.broker.view();
   Destination to;
   to.row = view->topics.get(name);
   if (to.row == nullptr) return no_such_topic();
-  if (to.row->topic.role == TopicRole::child && to.row->topic.fanout_delay_ms > 0) {
+  to.takes_back = takes_back;
+  if (!takes_back && to.row->topic.role == TopicRole::child && to.row->topic.fanout_delay_ms > 0) {
     context.http_metrics.rejected(name, "delayed_child");
     return Error(Errc::conflict, "direct produce to a delayed child topic is not allowed");
   }
@@ -106,8 +107,9 @@ Task<Result<std::optional<schemas::InvalidPayload>>> check_schema(
 
 Result<void> check_delay(const Context& context, const Destination& to, const BatchRecord& record) {
   if (!record.is_delayed()) return ok();
-  const auto check = [delay = *record.delay](const Topic& topic) -> Result<void> {
-    const std::int64_t retained_ms = topic.retention_ms + topic.fanout_delay_ms;
+  const auto check = [delay = *record.delay](const Topic& topic,
+                                             std::int64_t in_parent_ms) -> Result<void> {
+    const std::int64_t retained_ms = topic.retention_ms + in_parent_ms;
     if (topic.retention_ms == 0 || delay.count() < retained_ms) return ok();
     return bad_input(cat("the delay of ", format_duration(delay),
                          " is not shorter than the retention of ", topic.name, " (",
@@ -115,12 +117,12 @@ Result<void> check_delay(const Context& context, const Destination& to, const Ba
                          "), so the message would be deleted undelivered: shorten the delay, or "
                          "raise retention_ms"));
   };
-  NARAD_TRY(check(to.row->topic));
-  if (to.restores) return ok();
+  NARAD_TRY(check(to.row->topic, 0));
+  if (to.restores || to.takes_back) return ok();
   const metastore::ViewPtr view = context.broker.view();
   for (const std::string& name : to.row->topic.children) {
     if (const metastore::TopicRow* child = view->topics.find(name)) {
-      NARAD_TRY(check(child->topic));
+      NARAD_TRY(check(child->topic, child->topic.fanout_delay_ms));
     }
   }
   return ok();
@@ -152,7 +154,7 @@ void place(Context& context, const Destination& to, BatchRecord& record, UnixMil
     record.id_is_new = true;
   }
   // The topic or one of its children may be fair, now or later.
-  record.chosen_key = to.may_be_fair && looks_generated(record.key);
+  record.chosen_key = to.may_be_fair && !record.generated_key && looks_generated(record.key);
   // A repeat must reach the same partition, so it gets neither a generated key nor a turn.
   if (to.ordering().deduplicates() && record.key.empty()) {
     const std::string& own = record.deduplication_id;
@@ -187,7 +189,7 @@ Task<Result<void>> admit_delayed(Context& context, const Destination& to,
 // Neither this nor store_records() is a coroutine, which saves frames on the path of every message.
 Task<Result<void>> accept(Context& context, const Destination& to, std::span<BatchRecord> records,
                           UnixMillis now) {
-  if (messages::has_limits(to.row->topic) && context.options.backlogs != nullptr)
+  if (!to.takes_back && messages::has_limits(to.row->topic) && context.options.backlogs != nullptr)
     return store_unless_full(context, to, records, now);
   return store_records(context, to, records, now);
 }

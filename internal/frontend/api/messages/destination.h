@@ -20,14 +20,17 @@ struct Destination {
   // The topic has held the records before. Fan-out and dead letters bypass the checks of a produce,
   // so its schema, its need for keys and the retention of its children do not apply.
   bool restores = false;
+  // As in a redrive, the records go only to this topic, even if it is full or a delay child.
+  bool takes_back = false;
   std::uint32_t keyless_run = 1;  // this many messages without a key go to one partition in a row
 
   const Ordering& ordering() const { return row->topic.ordering; }
 };
 
-// Errors: not_found, and conflict for a delay child. The API reports them before any other error
-// that depends on the topic.
-Result<Destination> find_destination(Context& context, const std::string& name);
+// Errors: not_found, and conflict for a delay child unless it `takes_back` the records. The API
+// reports them before any other error that depends on the topic.
+Result<Destination> find_destination(Context& context, const std::string& name,
+                                     bool takes_back = false);
 
 // Returns the first record that the topic's schema rejects. `owner` owns the records. REQUIRES: the
 // topic has a schema.

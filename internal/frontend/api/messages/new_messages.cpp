@@ -23,13 +23,16 @@ void fill(Message& message, const Topic& topic, BatchRecord& record, UnixMillis 
   message.key = std::move(record.key);
   message.accepted_at = now;
   message.id = record.id;
-  if (record.headers.empty() && !record.is_delayed() && record.deduplication_id.empty() &&
-      !record.chosen_key && record.origins.empty())
+  // The mark would also keep the message from a child that is attached later.
+  const bool skips_children = record.returned && !topic.children.empty();
+  if (!skips_children && record.headers.empty() && !record.is_delayed() &&
+      record.deduplication_id.empty() && !record.chosen_key && record.origins.empty())
     return;
   MessageAttributes attributes{std::move(record.headers)};
   attributes.deduplication_id = record.deduplication_id;
   attributes.origins = record.origins;
   attributes.chosen_key = record.chosen_key;
+  attributes.returned = skips_children;
   // `now` is rounded down, and a message must not be early.
   if (record.is_delayed())
     attributes.delay = {record.deliver_at.value_or(now.plus(record.delay->count() + 1)),

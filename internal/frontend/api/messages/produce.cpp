@@ -185,6 +185,21 @@ Task<Result<void>> check_records(Context& context, const Destination& to, BatchH
   co_return check_partition(to, head.partition);
 }
 
+Result<Destination> find_batch_destination(Context& context, const http::Request& request,
+                                           const BatchHead& head, const Records& records) {
+  const bool takes_back = std::ranges::any_of(records, &BatchRecord::returned);
+  NARAD_TRY(Destination to,
+            find_destination(context, std::string(request.match.param("topic")), takes_back));
+  const bool manages =
+      (head.restore || takes_back) && security::may_manage(call_of(request).caller, &to.row->topic);
+  if (takes_back && !manages)
+    return Error(Errc::forbidden, "only an admin or the topic's owner may set returned");
+  if (takes_back && !std::ranges::all_of(records, &BatchRecord::returned))
+    return bad_input("either all messages of a batch have returned, or none: send two batches");
+  to.restores = head.restore && manages;
+  return to;
+}
+
 // The part that both batch routes share. REQUIRES: `request` outlives the task.
 Task<http::Response> accept_batch(Context& context, http::Request& request, BatchHead head) {
   LogSink& log = context.env.log;
@@ -219,10 +234,8 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
     if (schedule.value().delay.count() > 0) record.delay = schedule.value().delay;
     record.deliver_at = schedule.value().deliver_at;
   }
-  auto to = find_destination(context, std::string(request.match.param("topic")));
+  auto to = find_batch_destination(context, request, head, *records);
   if (!to) co_return fail(log, "produce", to.error());
-  to.value().restores =
-      head.restore && security::may_manage(call_of(request).caller, &to.value().row->topic);
   const InFlightLimit::Permit permit(context.produces, request, records->size());
   if (!permit.granted()) co_return context.produces.refusal();
   const auto valid = co_await check_records(context, to.value(), head, records);

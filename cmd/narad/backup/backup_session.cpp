@@ -1,0 +1,77 @@
+#include "cmd/narad/backup/backup_session.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "cmd/narad/common/format.h"
+#include "cmd/narad/common/interrupt.h"
+#include "cmd/narad/common/operator.h"
+#include "pkg/base/text.h"
+#include "pkg/base/words.h"
+
+namespace narad::cli {
+namespace {
+
+constexpr Nanos kBackupLineInterval = std::chrono::milliseconds(200);
+constexpr std::size_t kBackupTextsShown = 20;
+
+Task<Result<std::string>> send_for_backup(Client& client, backup::Request request) {
+  NARAD_CO_TRY(client::Answer answer,
+               co_await client.call(request.method, std::move(request.target),
+                                    std::move(request.body), std::move(request.content_type)));
+  co_return std::move(answer.body);
+}
+
+}  // namespace
+
+BackupSession::BackupSession(Session& session)
+    : session_(session),
+      context_{session.env, std::bind_front(send_for_backup, std::ref(session.client)),
+               session.args.duration("retry-for"), interrupt_requested} {
+  defer_interrupts(kInterrupted);
+  context_.notify = [this](std::string_view text) {
+    clear_line();
+    complain(session_.terminal, text);
+  };
+  if (session.terminal.err_is_terminal())
+    context_.show = [this](const backup::Progress& progress) { show(progress); };
+}
+
+void BackupSession::clear_line() {
+  if (std::exchange(has_line_, false)) session_.terminal.err("\r\033[K");
+}
+
+void BackupSession::show(const backup::Progress& progress) {
+  const Nanos now = session_.env.clock.mono();
+  if (std::exchange(step_, progress.step) == progress.step && now - shown_at_ < kBackupLineInterval)
+    return;
+  shown_at_ = now;
+  has_line_ = true;
+  const std::string amount =
+      progress.unit == "bytes"
+          ? cat(short_bytes(progress.done), " of ", short_bytes(progress.total))
+          : cat(with_commas(progress.done), " of ", with_commas(progress.total), ' ',
+                progress.unit);
+  const std::uint64_t percent =
+      100 * progress.done / std::max({progress.total, progress.done, 1UL});
+  session_.terminal.err(cat("\r\033[K", progress.step, ": ", amount, " (", percent, "%)"));
+}
+
+backup::Input input_of(File& file) {
+  return [&file](std::span<std::byte> buffer, std::uint64_t at) { return file.pread(buffer, at); };
+}
+
+int report_backup_error(Session& s, const Error& error) {
+  if (error.code() != Errc::cancelled) return report(s.terminal, error, ExitCodeStyle::operators);
+  complain(s.terminal, error.text());
+  return kInterrupted;
+}
+
+void print_some(Session& s, std::string_view prefix, const std::vector<std::string>& texts) {
+  for (std::size_t i = 0; i < std::min(texts.size(), kBackupTextsShown); ++i)
+    complain(s.terminal, cat(prefix, texts[i]));
+  if (texts.size() > kBackupTextsShown)
+    complain(s.terminal, cat(prefix, "and ", texts.size() - kBackupTextsShown, " more"));
+}
+
+}  // namespace narad::cli
