@@ -52,7 +52,7 @@ void print_backup_report(Session& s, const backup::BackupReport& report) {
   std::string text;
   if (wants_text(s) || (path == "-" && !s.args.given("output"))) {
     if (!report.is_finished) return;
-    text = cat("Saved ", counted_with_commas(catalog.records, "message"), " of ",
+    text = cat("Saved ", counted_with_commas(catalog.records, "record"), " of ",
                counted_with_commas(catalog.definitions.topics.size(), "topic"), ", and ",
                counted(catalog.definitions.users.size(), "user"), path == "-" ? "" : ", in " + path,
                " (", short_bytes(catalog.bytes), ").",

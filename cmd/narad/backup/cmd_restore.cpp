@@ -61,7 +61,7 @@ std::string plan_text(Session& s, const backup::Catalog& catalog, const backup::
                only_lists ? "" : cat("  ", action), '\n');
   };
   std::string text = cat(catalog.missing.empty() ? "Complete" : "INCOMPLETE", " backup of ",
-                         format_rfc3339(UnixMillis(catalog.started.value() / 1000 * 1000)), ", ",
+                         format_rfc3339(catalog.started), ", ",
                          readable_duration(std::chrono::floor<std::chrono::seconds>(
                              std::max(age, std::chrono::milliseconds(0)))),
                          " old.\n\n", row("TOPIC", "MESSAGES", "DELAYED", "ACTION"));

@@ -58,6 +58,7 @@ std::span<const Family::Operation> Family::operations() {
        &Family::relink,
        {"POST /children", "GET /children", "DELETE /children/{child}"}},
       {"recreate", 2, &Family::recreate, {"DELETE ", "GET /schema"}, false, 0},
+      {"backup", 12, &Family::back_up, {}, false, 1, false},
   };
   return kOperations;
 }
@@ -78,8 +79,9 @@ Family::Family(Cluster& cluster, int number, const Phase& phase)
   // A family has favourite operations.
   for (const Operation& operation : operations()) {
     const std::string line = cat("do:", operation.name);
+    const bool may_be_favourite = !operation.is_basic && operation.may_be_favourite;
     const std::uint32_t factor =
-        !operation.is_basic && chance(favourites.contains(line) ? 50 : 15) ? 8 : 1;
+        may_be_favourite && chance(favourites.contains(line) ? 50 : 15) ? 8 : 1;
     if (operation.is_basic || choices_.contains(line))
       weights_[&operation] = operation.weight * factor;
   }

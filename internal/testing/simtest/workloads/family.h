@@ -14,6 +14,10 @@
 #include "internal/testing/simtest/workloads/client.h"
 #include "pkg/base/text.h"
 
+namespace narad::backup {
+struct Request;
+}
+
 namespace narad::simtest::swarm {
 
 // The phase of a run, which the operator sets.
@@ -36,6 +40,7 @@ class Family {
     // As the first request to a new owner, which may have yet to rebuild what it needs, or as one
     // of the first after an edit, which meet the state that the old settings have left.
     std::uint32_t first_weight = 1;
+    bool may_be_favourite = true;  // false if it takes too long for that
   };
   static std::span<const Operation> operations();
 
@@ -160,6 +165,16 @@ class Family {
   Task<void> salvage(Queue& queue);
   Task<void> restore(Queue& queue, Job& job, std::string line);
 
+  // backups.cpp
+  struct Backup;
+  Task<Result<std::string>> send_for_backup(Backup& run, backup::Request request);
+  Task<Result<std::string>> send_for_restore(Backup& run, backup::Request request);
+  Task<bool> take_backup(Backup& run);
+  Task<bool> restore_backup(Backup& run);
+  void compare_restored(const Backup& run, Queue& queue, const std::vector<Sighting>& listed);
+  Task<void> judge_restored(Backup& run);
+  Task<void> back_up(Queue&);
+
   // readers.cpp
   Task<std::vector<Sighting>> peek(Queue& queue);
   Task<std::vector<Queue::Difference>> find_differences(Queue& queue);
@@ -183,6 +198,7 @@ class Family {
   std::map<const Operation*, std::uint32_t> weights_;  // of the operations that it has
   std::optional<Phase> finished_;
   bool drains_ = false, has_competed_ = false;
+  int backups_ = 0;
 
   std::deque<Queue> queues_;
   Queue *top_ = nullptr, *child_ = nullptr;
