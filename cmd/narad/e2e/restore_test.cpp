@@ -64,6 +64,7 @@ TEST(BackupAndRestore, BadFilesAndOptions_ChangeNothing) {
 fails() { local wanted=$1 status=0; shift; "$@" 2>&1 || status=$?; [ $status = $wanted ]; }
 narad topic add orders
 narad pub orders 'order 1'
+narad topic rm tasks --yes; narad topic rm tasks-dead --yes
 mkdir b; cd b
 narad cluster backup good
 narad cluster backup - >piped

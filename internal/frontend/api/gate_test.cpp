@@ -84,6 +84,12 @@ TEST(Restore, ProducerWhoDoesNotOwnTheTopic_IsStillChecked) {
   };
   EXPECT_EQ(status_of("producer"), 400);
   EXPECT_EQ(status_of("owner"), 202);
+  const auto return_one = [&](const std::string& user) {
+    f.as(user);
+    return f.post("/v1/topics/orders/produce:batch", R"({"value":{},"returned":true})").status;
+  };
+  EXPECT_EQ(return_one("producer"), 403);
+  EXPECT_EQ(return_one("owner"), 202);
 }
 
 TEST(Login, UnknownPathsAndMethods_Need401First) {
@@ -188,8 +194,8 @@ TEST(Login, SecurityOff_AllowsEverythingAndNamesNobody) {
 TEST(Rights, EveryRoute_HasOne) {
   for (const RouteSpec& spec : route_table(Options{})) {
     EXPECT_NE(spec.right, Right::unset) << spec.pattern;
-    // These two routes only read, and are POSTs because a plan does not fit in a URL.
-    const bool reads =
+    // These routes only read, and are POSTs because a plan or a list of runs does not fit in a URL.
+    const bool reads = spec.pattern.ends_with("/records") ||
         spec.pattern.ends_with("/plans/check") || spec.pattern.ends_with("/plans/verify");
     const bool changes = !spec.pattern.starts_with("GET ") && !reads;
     const bool messages = spec.pattern.find("/produce") != std::string_view::npos ||

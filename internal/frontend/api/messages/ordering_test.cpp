@@ -163,6 +163,24 @@ TEST(Restore, KeyAndSchema_AreSkippedOnlyOnRequest) {
   }
 }
 
+TEST(Restore, ReturnedMessages_AreMarkedOnlyInAParentAndReachADelayChild) {
+  OrderingFixture f;
+  f.topic("alone", "");
+  f.topic("parent", "");
+  f.topic("later", R"(,"parent":"parent","fanout_delay_ms":1000)");
+  f.headers["Content-Type"] = "application/x-ndjson";
+  const std::string returned = R"({"key":"key-1","generated_key":true,"value":1,"returned":true})";
+  for (const char* topic : {"alone", "parent", "later"}) {
+    ASSERT_EQ(f.produce(cat(topic, "/produce:batch"), returned).status, 202) << topic;
+    const MessageAttributes stored = decode_attributes(f.broker.produced.back()->attributes);
+    EXPECT_EQ(stored.returned, std::string_view(topic) == "parent");
+    EXPECT_FALSE(stored.chosen_key);
+  }
+  EXPECT_EQ(f.produce("later/produce:batch", R"({"value":1,"returned":false})").status, 409);
+  EXPECT_EQ(f.produce("later/produce:batch", returned + "\n{\"value\":2}").status, 400);
+  EXPECT_EQ(f.produce("alone/produce:batch", R"({"value":1,"returned":1})").status, 400);
+}
+
 TEST(ProduceOnce, Failure_HasACodeAndAsksForARepeat) {
   OrderingFixture f;
   f.broker.refuse_produce = Error(Errc::unknown_outcome, "maybe");
