@@ -84,6 +84,8 @@ TEST(Restore, ProducerWhoDoesNotOwnTheTopic_IsStillChecked) {
   };
   EXPECT_EQ(status_of("producer"), 400);
   EXPECT_EQ(status_of("owner"), 202);
+  f.broker.apply(
+      metastore::RaiseFeatureLevel{kQueueFeatureLevel, f.broker.view()->versions.members});
   const auto return_one = [&](const std::string& user) {
     f.as(user);
     return f.post("/v1/topics/orders/produce:batch", R"({"value":{},"returned":true})").status;
@@ -196,7 +198,8 @@ TEST(Rights, EveryRoute_HasOne) {
     EXPECT_NE(spec.right, Right::unset) << spec.pattern;
     // These routes only read, and are POSTs because a plan or a list of runs does not fit in a URL.
     const bool reads = spec.pattern.ends_with("/records") ||
-        spec.pattern.ends_with("/plans/check") || spec.pattern.ends_with("/plans/verify");
+                       spec.pattern.ends_with("/plans/check") ||
+                       spec.pattern.ends_with("/plans/verify");
     const bool changes = !spec.pattern.starts_with("GET ") && !reads;
     const bool messages = spec.pattern.find("/produce") != std::string_view::npos ||
                           spec.pattern.ends_with("/consume") ||

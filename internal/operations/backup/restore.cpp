@@ -179,7 +179,9 @@ Task<Result<RestoreReport>> Restore::run(Save save) {
     context_.show({"creating", 0, progress_.new_topics.size(), "topics"});
     NARAD_CO_TRY(report_.notes, co_await import_definitions(false));
     // resume_topic() reports the pauses that last.
-    std::erase_if(report_.notes, [](const std::string& note) { return note.ends_with(" resume"); });
+    std::erase_if(report_.notes, [](const std::string& note) {
+      return note.ends_with("until narad topic resume");
+    });
     for (const auto& [name, target] : plan_.targets) {
       if (target.tally.messages > 0) progress_.topics.push_back({name});
     }

@@ -97,8 +97,9 @@ Task<bool> Family::take_backup(Backup& run) {
     run.file += text;
     return ok();
   };
-  for (Patience patience(cluster_, kSettlingTime);;) {
+  for (std::optional<Patience> patience;;) {
     run.file.clear();
+    const int operations_left = run.operations_left;
     backup::Context context{cluster_.client_env(),
                             std::bind_front(&Family::send_for_backup, this, std::ref(run)), 8s};
     const auto report = co_await backup::take_backup(context, options, append);
@@ -109,7 +110,11 @@ Task<bool> Family::take_backup(Backup& run) {
     if (!report && report.error().code() == Errc::conflict) co_return false;  // the feature level
     cluster_.judge.reach.hit("seen: an incomplete backup");
     const std::string why = report ? report.value().catalog.missing.front() : report.error().text();
-    if (!co_await patience.again()) co_await client_.give_up("no progress: a backup fails: " + why);
+    // The time of the family's own operations does not count.
+    if (!patience || run.operations_left != operations_left)
+      patience.emplace(cluster_, kSettlingTime);
+    if (!co_await patience->again())
+      co_await client_.give_up("no progress: a backup fails: " + why);
   }
 }
 
