@@ -3,18 +3,33 @@
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
+#include <climits>
 #include <cstdlib>
+#include <utility>
 
 namespace narad::e2e {
 
-Http::~Http() { disconnect(); }
+Http::~Http() {
+  disconnect();
+  SSL_SESSION_free(session_);
+}
+
+bool Http::has_resumed() const { return tls_ != nullptr && SSL_session_reused(tls_) == 1; }
 
 void Http::disconnect() {
+  if (tls_ != nullptr) {
+    // Without a shutdown, OpenSSL would not resume the session.
+    SSL_set_shutdown(tls_, SSL_SENT_SHUTDOWN | SSL_RECEIVED_SHUTDOWN);
+    SSL_SESSION_free(std::exchange(session_, SSL_get1_session(tls_)));
+    SSL_free(std::exchange(tls_, nullptr));
+  }
   if (fd_ >= 0) ::close(fd_);
   fd_ = -1;
   buffer_.clear();
@@ -38,13 +53,33 @@ bool Http::connect() {
   }
   const int on = 1;
   ::setsockopt(fd_, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  return true;
+  if (!tls_version_max_) return true;
+  static SSL_CTX* const context = SSL_CTX_new(TLS_client_method());
+  tls_ = SSL_new(context);
+  SSL_set_fd(tls_, fd_);
+  SSL_set_max_proto_version(tls_, *tls_version_max_);
+  SSL_clear_mode(tls_, SSL_MODE_AUTO_RETRY);
+  if (session_ != nullptr) SSL_set_session(tls_, session_);
+  if (SSL_connect(tls_) == 1) return true;
+  disconnect();
+  return false;
 }
 
-bool Http::send(const std::string& bytes) {
+ssize_t Http::receive(char* into, std::size_t room) {
+  if (tls_ == nullptr) return ::recv(fd_, into, room, 0);
+  errno = 0;
+  const int n = SSL_read(tls_, into, static_cast<int>(std::min<std::size_t>(room, INT_MAX)));
+  // A record without data, such as a ticket, ends the read without an error of the socket.
+  if (n < 0 && errno == 0 && SSL_get_error(tls_, n) == SSL_ERROR_WANT_READ) errno = EINTR;
+  return n;
+}
+
+bool Http::send(std::string_view bytes) {
+  if (tls_ != nullptr) return SSL_write(tls_, bytes.data(), static_cast<int>(bytes.size())) > 0;
   std::size_t at = 0;
   while (at < bytes.size()) {
     const ssize_t n = ::send(fd_, bytes.data() + at, bytes.size() - at, MSG_NOSIGNAL);
+    if (n < 0 && errno == EINTR) continue;
     if (n <= 0) return false;
     at += static_cast<std::size_t>(n);
   }
@@ -53,8 +88,8 @@ bool Http::send(const std::string& bytes) {
 
 bool Http::fill() {
   char chunk[65536];
-  const ssize_t n = ::recv(fd_, chunk, sizeof chunk, 0);
-  if (n <= 0) return false;
+  const ssize_t n = receive(chunk, sizeof chunk);
+  if (n <= 0) return n < 0 && errno == EINTR && tls_ != nullptr;
   buffer_.append(chunk, static_cast<std::size_t>(n));
   return true;
 }

@@ -1,12 +1,18 @@
 #pragma once
 // Http: a minimal blocking HTTP/1.1 client for tests. It shares no code with the product's client,
 // so that a bug there cannot hide one in the server.
+#include <sys/types.h>
+
 #include <cstdint>
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
+
+struct ssl_st;
+struct ssl_session_st;
 
 namespace narad::e2e {
 
@@ -42,12 +48,19 @@ class Http {
   void set_limit(int seconds) { limit_s_ = seconds; }
   // Sent with every request, for example a login.
   void set_headers(Headers headers) { headers_ = std::move(headers); }
+  // From the next connection on, it uses TLS, believes any certificate, and offers to resume the
+  // last session. A `version_max` of 0 allows the newest version.
+  void use_tls(int version_max = 0) { tls_version_max_ = version_max; }
+  bool has_resumed() const;
+  // The connection's bytes, for callers with their own protocol. receive() returns 0 at the end,
+  // and -1 with errno after an error. It returns at least one whole TLS record, if `room` allows.
+  bool send(std::string_view bytes);
+  ssize_t receive(char* into, std::size_t room);
   // Sends raw bytes, and returns everything received until the server closes or `wait_ms` passes.
   std::string raw(const std::string& bytes, int wait_ms);
   void disconnect();
 
  private:
-  bool send(const std::string& bytes);
   bool fill();  // reads more into buffer_
   std::uint16_t port_;
   std::string host_;  // an IPv4 address
@@ -56,6 +69,9 @@ class Http {
   Headers headers_;
   int limit_s_ = 60;
   bool asked_head_ = false;
+  std::optional<int> tls_version_max_;
+  ssl_st* tls_ = nullptr;
+  ssl_session_st* session_ = nullptr;
 };
 
 std::string url_encode(const std::string& text);

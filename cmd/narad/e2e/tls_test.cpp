@@ -86,6 +86,37 @@ TEST(TlsOfClients, CertificateRenewedOnSighup_IsShownToThoseWhoComeThen) {
   EXPECT_EQ(broker.terminate()->code, 0);
 }
 
+TEST(TlsOfClients, Session_IsResumedOnlyInTls13AndUntilTheCertificateChanges) {
+  CertificateAuthority ca("one");
+  const TlsFiles one = ca.issue("one"), two = ca.issue("two");
+  TempDir directory;
+  BrokerOptions options;
+  options.env["NARAD_HTTP_TLS_CERT_FILE"] = one.cert_file;
+  options.env["NARAD_HTTP_TLS_KEY_FILE"] = one.key_file;
+  Broker broker(directory / "data", options);
+  ASSERT_TRUE(broker.start()) << broker.why();
+  const auto resumes = [](Http& http) {
+    http.disconnect();
+    EXPECT_EQ(http.get("/healthz").value_or(Answer()).status, 200);
+    return http.has_resumed();
+  };
+  Http modern(broker.port()), old(broker.port());
+  modern.use_tls();
+  old.use_tls(TLS1_2_VERSION);
+  EXPECT_FALSE(resumes(modern) || resumes(old));
+  EXPECT_TRUE(resumes(modern));
+  EXPECT_TRUE(resumes(modern));
+  EXPECT_FALSE(resumes(old));
+
+  replace(two.cert_file, one.cert_file);
+  replace(two.key_file, one.key_file);
+  broker.child().signal(SIGHUP);
+  ASSERT_TRUE(broker.child().line_with("settings reloaded", std::chrono::seconds(10)));
+  EXPECT_FALSE(resumes(modern));
+  EXPECT_TRUE(resumes(modern));
+  EXPECT_EQ(broker.terminate()->code, 0);
+}
+
 // A certificate that loads, but that no peer accepts, does not prevent the start, and never
 // replaces one that works.
 TEST(TlsOfClients, UnusableCertificate_IsReportedAtTheStartAndRefusedOnSighup) {

@@ -1,12 +1,12 @@
 #include "pkg/env/real/tls.h"
 
-#include <openssl/bio.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
 #include <algorithm>
 #include <array>
+#include <atomic>
 #include <boost/asio/bind_cancellation_slot.hpp>
 #include <boost/asio/bind_executor.hpp>
 #include <boost/asio/error.hpp>
@@ -18,80 +18,29 @@
 #include "pkg/base/text.h"
 #include "pkg/env/env.h"
 #include "pkg/env/real/movable_stream.h"
+#include "pkg/env/real/real_blocking.h"
 #include "pkg/env/real/system.h"
+#include "pkg/env/real/tls_wire.h"
 
 namespace narad {
 namespace {
 
-constexpr std::size_t kRecordBytes = 16 * 1024;  // the largest TLS record
-constexpr std::size_t kSealBytes = 64;           // approximate overhead of one record
-constexpr std::size_t kReadBytes = 4 * 1024;
+using tls::kRecordBytes;
+using tls::kSealBytes;
 
 // Empties a buffer and frees its memory, because a connection may stay idle for a long time.
 void release(std::vector<char>& buffer) { std::vector<char>().swap(buffer); }
 
-// The encrypted bytes of a connection, which OpenSSL reads and writes through bio(). OpenSSL's
-// memory BIO would add a copy and would never shrink from its peak size.
-struct Sealed {
-  std::vector<char> arrived;  // [taken, filled) is not read yet
-  std::size_t taken = 0, filled = 0;
-  std::vector<char> leaving;
-
-  // Returns a buffer of `bytes` bytes that follows the unread data.
-  asio::mutable_buffer space(std::size_t bytes) {
-    if (taken < filled || arrived.size() != bytes) {
-      std::vector<char> fresh(filled - taken + bytes);
-      std::copy(arrived.data() + taken, arrived.data() + filled, fresh.data());
-      arrived.swap(fresh);
-    }
-    filled -= std::exchange(taken, 0);
-    return asio::buffer(arrived) + filled;
-  }
-  // Returns whether the unread data is at most an incomplete handshake record (RFC 8446,
-  // section 5.1: type, version, length).
-  bool lacks_a_handshake_record() const {
-    if (filled - taken < SSL3_RT_HEADER_LENGTH) return true;
-    const auto byte = [this](std::size_t i) -> std::size_t {
-      return static_cast<unsigned char>(arrived[taken + i]);
-    };
-    const std::size_t length = byte(3) << 8 | byte(4);
-    return byte(0) == SSL3_RT_HANDSHAKE && length <= kRecordBytes &&
-           filled - taken < SSL3_RT_HEADER_LENGTH + length;
-  }
-  // Returns a BIO backed by this object, which must outlive it.
-  BIO* bio() {
-    static BIO_METHOD* const method = [] {
-      BIO_METHOD* m = BIO_meth_new(BIO_get_new_index() | BIO_TYPE_SOURCE_SINK, "sealed bytes");
-      NARAD_ASSERT(m != nullptr, "out of memory for TLS");
-      BIO_meth_set_read_ex(m, read);
-      BIO_meth_set_write_ex(m, write);
-      BIO_meth_set_ctrl(m,
-                        [](BIO*, int what, long, void*) { return long{what == BIO_CTRL_FLUSH}; });
-      return m;
-    }();
-    BIO* bio = BIO_new(method);
-    NARAD_ASSERT(bio != nullptr, "out of memory for TLS");
-    BIO_set_data(bio, this);
-    BIO_set_init(bio, 1);
-    return bio;
-  }
+// The thread on which a loop's connections compute their handshakes. It is not the pool for files,
+// in which a burst of handshakes would hold up every sync.
+class HandshakeThread final : public asio::execution_context::service {
+ public:
+  static inline asio::execution_context::id id;
+  explicit HandshakeThread(asio::io_context& context) : service(context) {}
+  RealBlocking jobs{1};
 
  private:
-  static int read(BIO* bio, char* into, std::size_t room, std::size_t* n) {
-    Sealed& self = *static_cast<Sealed*>(BIO_get_data(bio));
-    BIO_clear_retry_flags(bio);
-    *n = std::min(room, self.filled - self.taken);
-    std::copy_n(self.arrived.data() + self.taken, *n, into);
-    self.taken += *n;
-    if (*n == 0) BIO_set_retry_read(bio);
-    return *n > 0;
-  }
-  static int write(BIO* bio, const char* from, std::size_t bytes, std::size_t* n) {
-    std::vector<char>& leaving = static_cast<Sealed*>(BIO_get_data(bio))->leaving;
-    leaving.insert(leaving.end(), from, from + bytes);
-    *n = bytes;
-    return 1;
-  }
+  void shutdown() override { jobs.stop(); }
 };
 
 // Returns the error of the last OpenSSL call on this thread, and clears the error queue.
@@ -195,12 +144,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
     if (closed_)
       return complete(std::move(handler), error_code(asio::error::bad_descriptor), std::size_t{0});
     if (failed_) return complete(std::move(handler), failed_, std::size_t{0});
-    to_seal_.clear();
-    for (const auto& b : buffers) {
-      const auto* from = static_cast<const char*>(b.data());
-      to_seal_.insert(to_seal_.end(), from,
-                      from + std::min(b.size(), kRecordBytes - to_seal_.size()));
-    }
+    to_seal_ = std::make_unique<ConstBuffers>(buffers);
     sealed_ = 0;
     writer_.begin(std::move(handler), [weak = weak_from_this()] {
       if (auto self = weak.lock()) self->cancel(self->writer_);
@@ -211,7 +155,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void shutdown_write() {
     if (closed_ || failed_) return;
     half_closed_ = true;
-    if (established()) SSL_shutdown(ssl_);
+    if (established_) SSL_shutdown(ssl_);
     ERR_clear_error();
     pump();
   }
@@ -220,7 +164,7 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void close() {
     if (closed_) return;
     closed_ = true;
-    if (!failed_ && !writing_ && established()) {
+    if (!failed_ && !writing_ && established_) {
       SSL_shutdown(ssl_);
       ERR_clear_error();
       flush();
@@ -238,6 +182,12 @@ class Engine : public std::enable_shared_from_this<Engine> {
   }
 
  private:
+  // Of a call of OpenSSL.
+  struct Outcome {
+    bool wants_read = false;
+    error_code failure = {};
+  };
+
   // Keeps the engine alive during an operation on the underlying stream. A loop that shuts down
   // destroys that operation without completing it. The pending read and write must then be
   // destroyed too, because each owns the task that owns this engine.
@@ -268,7 +218,6 @@ class Engine : public std::enable_shared_from_this<Engine> {
       SSL_set_tlsext_host_name(ssl_, context_->server_name().c_str());
     }
   }
-  bool established() const { return ssl_ != nullptr && SSL_is_init_finished(ssl_); }
 
   void cancel(Operation& operation) {
     // Only a cancelled write breaks the stream. A server can still respond after a read timed out.
@@ -284,25 +233,53 @@ class Engine : public std::enable_shared_from_this<Engine> {
 
   // Makes as much progress as possible without waiting. Each I/O completion calls it again.
   void pump() {
-    if (failed_ || closed_) return;
-    error_code failure;
-    bool wants_read = false;
+    if (failed_ || closed_ || is_away_) return;
+    if (established_) return go_on({});
     // A handshake allocates 40 KiB, so do not start one until the client's first record is
     // complete.
-    if (ssl_ == nullptr && !wire_.lacks_a_handshake_record()) begin(TlsSide::accepts);
-    if (ssl_ == nullptr) {
-      wants_read = true;
-    } else if (!established()) {
-      check_result(SSL_do_handshake(ssl_), wants_read, failure);
-      if (failure) alert_plain_node();
-    }
-    if (!failure && established()) {
-      if (writer_ && sealed_ == 0 && !to_seal_.empty()) seal(wants_read, failure);
-      if (!failure && reader_) open(wants_read, failure);
+    if (ssl_ == nullptr && wire_.lacks_a_handshake_record()) return fetch();
+    if (!is_dear_for_a_client()) return go_on(shake_hands());
+    if (fetching_ || !wire_.has_unread()) return go_on({.wants_read = true});
+    is_away_ = true;
+    auto job = [this] {
+      if (!closed_) step_away_ = shake_hands();
+    };
+    auto done = [hold = Hold(*this)](error_code) mutable {
+      const auto self = hold.release();
+      self->is_away_ = false;
+      if (!self->failed_ && !self->closed_) self->go_on(self->step_away_);
+    };
+    asio::use_service<HandshakeThread>(executor_.context())
+        .jobs.run("TLS handshake", job,
+                  VoidHandler(asio::bind_executor(executor_, std::move(done))));
+  }
+
+  // Whether the next step of the handshake may compute keys or a signature for a client. Nodes are
+  // few, and must not wait behind a burst of clients.
+  bool is_dear_for_a_client() const {
+    if (SSL_CTX_get_verify_mode(static_cast<SSL_CTX*>(context_->native())) != SSL_VERIFY_NONE)
+      return false;
+    char none = 0;
+    return ssl_ == nullptr || (SSL_is_server(ssl_) == 1 && SSL_get_finished(ssl_, &none, 0) == 0);
+  }
+
+  Outcome shake_hands() {
+    if (ssl_ == nullptr) begin(TlsSide::accepts);
+    Outcome outcome;
+    check_result(SSL_do_handshake(ssl_), outcome);
+    if (outcome.failure) alert_plain_node();
+    return outcome;
+  }
+
+  void go_on(Outcome outcome) {
+    established_ = established_ || (ssl_ != nullptr && SSL_is_init_finished(ssl_) == 1);
+    if (!outcome.failure && established_) {
+      if (writer_ && to_seal_) seal(outcome);
+      if (!outcome.failure && reader_) open(outcome);
     }
     flush();  // also sends the TLS alert after an error
-    if (failure) return fail(failure);
-    if (wants_read) fetch();
+    if (outcome.failure) return fail(outcome.failure);
+    if (outcome.wants_read) fetch();
   }
 
   // OpenSSL sends no alert to a client that does not speak TLS. A listener for mutual TLS sends one
@@ -317,42 +294,75 @@ class Engine : public std::enable_shared_from_this<Engine> {
   }
 
   // Interprets the return value of an OpenSSL call.
-  void check_result(int result, bool& wants_read, error_code& failure) {
+  void check_result(int result, Outcome& outcome) {
     if (result > 0) return;
     switch (SSL_get_error(ssl_, result)) {
       case SSL_ERROR_WANT_READ:
-        wants_read = true;
+        outcome.wants_read = true;
         ERR_clear_error();
         return;
       case SSL_ERROR_ZERO_RETURN:
-        failure = asio::error::eof;
+        outcome.failure = asio::error::eof;
         return;
       default:
-        failure = last_tls_error();
+        outcome.failure = last_tls_error();
         if (const long why = SSL_get_verify_result(ssl_); why != X509_V_OK) {
-          failure = error_code(static_cast<int>(why), verify_category());
+          outcome.failure = error_code(static_cast<int>(why), verify_category());
         }
     }
   }
 
-  void seal(bool& wants_read, error_code& failure) {
-    const int n = SSL_write(ssl_, to_seal_.data(), static_cast<int>(to_seal_.size()));
-    if (n <= 0) return check_result(n, wants_read, failure);
-    sealed_ = static_cast<std::size_t>(n);
-    release(to_seal_);
+  // Encrypts the first bytes of the pending write, in records that are as full as possible.
+  void seal(Outcome& outcome) {
+    std::size_t bytes = to_seal_->bytes();
+    const bool is_large = bytes > kRecordBytes && large_out_.try_take();
+    bytes = std::min(bytes, is_large ? tls::kLargeBytes : kRecordBytes);
+    wire_.leaving.reserve(wire_.leaving.size() + bytes + (bytes / kRecordBytes + 1) * kSealBytes);
+    ConstBuffers& rest = *to_seal_;
+    // NOLINTNEXTLINE(cppcoreguidelines-pro-type-member-init): filled before it is read
+    std::array<char, kRecordBytes> gathered;
+    for (std::size_t part = 0; sealed_ < bytes;) {
+      const std::size_t size = std::min(bytes - sealed_, kRecordBytes);
+      const void* record = rest.items[part].data();
+      if (rest.items[part].size() < size) {
+        asio::buffer_copy(asio::buffer(gathered, size), rest);
+        record = gathered.data();
+      }
+      // Without renegotiation, a write never has to wait for a read.
+      if (SSL_write(ssl_, record, static_cast<int>(size)) <= 0) {
+        outcome.failure = last_tls_error();
+        return;
+      }
+      sealed_ += size;
+      for (std::size_t left = size; left > 0;) {
+        const std::size_t step = std::min(left, rest.items[part].size());
+        rest.items[part] += step;
+        left -= step;
+        if (rest.items[part].size() == 0) ++part;
+      }
+    }
+    to_seal_.reset();
   }
 
-  void open(bool& wants_read, error_code& failure) {
-    const auto size = static_cast<int>(std::min<std::size_t>(read_into_.size(), kRecordBytes));
-    const int n = SSL_read(ssl_, read_into_.data(), size);
-    if (n > 0) return reader_.finish({}, static_cast<std::size_t>(n));
-    error_code why;
-    check_result(n, wants_read, why);
+  // Decrypts as much as has arrived, and fits the pending read.
+  void open(Outcome& outcome) {
+    const auto has_more = [this] { return wire_.has_unread() || SSL_pending(ssl_) > 0; };
+    std::size_t opened = 0;
+    Outcome last;
+    if ((SSL_get_shutdown(ssl_) & SSL_RECEIVED_SHUTDOWN) != 0) last.failure = asio::error::eof;
+    while (!last.failure && opened < read_into_.size() && has_more()) {
+      const asio::mutable_buffer room = read_into_ + opened;
+      const int n =
+          SSL_read(ssl_, room.data(), static_cast<int>(std::min(room.size(), kRecordBytes)));
+      check_result(n, last);
+      opened += static_cast<std::size_t>(std::max(n, 0));
+    }
+    if (!fetching_) wire_.shrink();
     // The peer's close_notify ends only the read direction.
-    if (why == asio::error::eof)
-      reader_.finish(why, 0);
-    else
-      failure = why;
+    if (last.failure != asio::error::eof) outcome.failure = last.failure;
+    if (opened > 0) return reader_.finish({}, opened);
+    if (last.failure == asio::error::eof) return reader_.finish(last.failure, 0);
+    outcome.wants_read = true;
   }
 
   // Writes encrypted bytes to the underlying stream. A write completes only when all of its bytes
@@ -360,43 +370,44 @@ class Engine : public std::enable_shared_from_this<Engine> {
   void flush() {
     if (writing_) return;
     if (out_.empty()) out_.swap(wire_.leaving);
-    if (out_.empty()) {
+    ConstBuffers buffers;
+    buffers.items[buffers.count++] = asio::buffer(out_) + out_at_;
+    if (!out_.empty() && out_at_ == 0) {
+      out_at_ = under_->write_now(buffers);
+      buffers.items[0] += out_at_;
+    }
+    if (out_at_ == out_.size()) {
+      release(out_);
+      out_at_ = 0;
+      if (!wire_.leaving.empty()) return flush();
+      large_out_.give_back();
       if (writer_ && sealed_ > 0) writer_.finish({}, std::exchange(sealed_, 0));
       if (half_closed_ && !writer_) under_->shutdown_write();
       return;
     }
     writing_ = true;
-    ConstBuffers buffers;
-    buffers.items[buffers.count++] = asio::buffer(out_.data() + out_at_, out_.size() - out_at_);
     auto done = [hold = Hold(*this)](error_code ec, std::size_t n) mutable {
       const auto self = hold.release();
       self->writing_ = false;
       if (ec) return self->fail(ec);
       self->out_at_ += n;
-      if (self->out_at_ == self->out_.size()) {
-        release(self->out_);
-        self->out_at_ = 0;
-      }
       self->pump();
     };
     under_->write_some(buffers, IoHandler(asio::bind_executor(executor_, std::move(done))));
   }
 
-  // Reads more encrypted bytes. Unless the last read filled its buffer, this one may wait a long
-  // time, so its buffer is limited to about the size of the caller's.
+  // Reads more encrypted bytes. The read may wait a long time, so its buffer is limited to about
+  // the size of the caller's.
   void fetch() {
     if (fetching_) return;
     fetching_ = true;
-    const bool more_is_there = wire_.filled > 0 && wire_.filled == wire_.arrived.size();
-    const std::size_t room = reader_ && !more_is_there
-                                 ? std::min(read_into_.size() + kSealBytes, kReadBytes)
-                                 : kReadBytes;
+    const std::size_t room = reader_ ? read_into_.size() + kSealBytes : SIZE_MAX;
     auto done = [hold = Hold(*this)](error_code ec, std::size_t n) mutable {
       const auto self = hold.release();
       self->fetching_ = false;
       if (ec == asio::error::eof) ec = asio::error::connection_reset;  // no close_notify
       if (ec) return self->fail(ec);
-      self->wire_.filled += n;
+      self->wire_.arrived(n);
       self->pump();
     };
     under_->read_some(wire_.space(room),
@@ -407,16 +418,22 @@ class Engine : public std::enable_shared_from_this<Engine> {
   const LoopExecutor executor_;
   const std::shared_ptr<const TlsContext> context_;
   SSL* ssl_ = nullptr;  // on the accepting side, from the first whole record on
-  Sealed wire_;
+  tls::Wire wire_;
+  // While this is set, only the handshake thread may use `ssl_`, `wire_` and `step_away_`.
+  bool is_away_ = false;
+  Outcome step_away_;
+  bool established_ = false;
 
   Operation reader_, writer_;
   asio::mutable_buffer read_into_;
-  std::vector<char> to_seal_;  // of writer_
-  std::size_t sealed_ = 0;     // of these, once they are on their way
-  std::vector<char> out_;      // being written below
+  std::unique_ptr<ConstBuffers> to_seal_;  // of writer_
+  std::size_t sealed_ = 0;                 // of these, once they are on their way
+  std::vector<char> out_;                  // being written below
+  tls::LargeBuffer large_out_;
   std::size_t out_at_ = 0;
   bool fetching_ = false, writing_ = false;  // outstanding below
-  bool half_closed_ = false, closed_ = false;
+  bool half_closed_ = false;
+  std::atomic<bool> closed_ = false;
   error_code failed_;
 };
 

@@ -8,10 +8,11 @@
 // A client that verifies its server by name or address uses TlsContext::trust() instead.
 //
 // The handshake runs inside the first read or write, so accept() never waits for a slow client; the
-// code that serves the stream applies its usual timeouts. Between nodes, a certificate is checked
-// against the CA and its validity period but not against a name, because node addresses change and
-// nodes prove their identity in the peer protocol's preamble. A stream that ends without a TLS
-// close_notify is reported as a reset.
+// code that serves the stream applies its usual timeouts. A listener for clients computes its
+// handshakes on another thread, and lets them resume sessions of TLS 1.3. Between nodes, a
+// certificate is checked against the CA and its validity period but not against a name, because
+// node addresses change and nodes prove their identity in the peer protocol's preamble. A stream
+// that ends without a TLS close_notify is reported as a reset.
 #include <memory>
 #include <string>
 #include <string_view>

@@ -14,6 +14,8 @@
 namespace narad {
 namespace {
 
+constexpr long kTicketSeconds = 2L * 3600;
+
 // OpenSSL knows only the path of the system on which it was built, and the binary is static.
 constexpr std::array<std::string_view, 5> kSystemBundles = {
     "/etc/ssl/certs/ca-certificates.crt",                 // Debian, Ubuntu, Alpine, Arch
@@ -66,6 +68,22 @@ Result<void> load_ca(SSL_CTX* ssl, const std::string& file) {
   return unusable("the CA", file, cause_of_failure(file, "CERTIFICATE"));
 }
 
+// OpenSSL calls it for every ClientHello, once it has chosen the version.
+int refuse_tickets_below_tls13(SSL* connection, int*, void*) {
+  if (SSL_version(connection) < TLS1_3_VERSION) SSL_set_options(connection, SSL_OP_NO_TICKET);
+  return SSL_TLSEXT_ERR_NOACK;
+}
+
+// The key of the tickets is random and belongs to the context, so no session outlasts a renewal of
+// the certificate or a restart. A resumed session of TLS 1.3 makes new keys. One of TLS 1.2 would
+// not, so that a stolen ticket key could decrypt recorded traffic. Early data stays off.
+void allow_resumption(SSL_CTX* ssl) {
+  SSL_CTX_set_num_tickets(ssl, 1);
+  SSL_CTX_set_timeout(ssl, kTicketSeconds);
+  SSL_CTX_clear_options(ssl, SSL_OP_NO_TICKET);
+  SSL_CTX_set_tlsext_servername_callback(ssl, refuse_tickets_below_tls13);
+}
+
 }  // namespace
 
 TlsContext::~TlsContext() { SSL_CTX_free(static_cast<SSL_CTX*>(context_)); }
@@ -78,7 +96,7 @@ std::shared_ptr<TlsContext> TlsContext::make(int version_min) {
   std::shared_ptr<TlsContext> context(new TlsContext(ssl));
   SSL_CTX_set_min_proto_version(ssl, version_min);
   SSL_CTX_set_mode(ssl, SSL_MODE_RELEASE_BUFFERS);
-  // Connections are few and long-lived, so session resumption would only waste memory.
+  // No session is stored. Only allow_resumption() turns tickets on.
   SSL_CTX_set_session_cache_mode(ssl, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_options(ssl, SSL_OP_NO_TICKET | SSL_OP_NO_RENEGOTIATION);
   SSL_CTX_set_num_tickets(ssl, 0);
@@ -124,7 +142,10 @@ Result<std::shared_ptr<const TlsContext>> TlsContext::load(const TlsFiles& files
     return unusable("the key", files.key_file,
                     cat("it does not belong to the first certificate in ", files.cert_file));
   }
-  if (files.ca_file.empty()) return context;
+  if (files.ca_file.empty()) {
+    allow_resumption(ssl);
+    return context;
+  }
   NARAD_TRY(load_ca(ssl, files.ca_file));
   SSL_CTX_set_verify(ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
   return context;

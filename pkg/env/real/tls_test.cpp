@@ -12,6 +12,7 @@
 #include "pkg/base/text.h"
 #include "pkg/env/real/runtime.h"
 #include "pkg/env/real/test_certificates.h"
+#include "pkg/env/real/tls_wire.h"
 
 namespace narad {
 namespace {
@@ -141,6 +142,36 @@ TEST(Tls, MutualProof_CarriesBytesBothWaysAndTheFarewell) {
     EXPECT_EQ(ends.server, error_code());
     EXPECT_EQ(ends.client, asio::error::eof);
   }
+}
+
+TEST(Tls, LargeBuffers_AreLimitedAndOptional) {
+  CertificateAuthority ca("one");
+  const auto n1 = load(ca.issue("n1"));
+  const std::string text = long_text(1'000'000);
+  EXPECT_TRUE(exchange(n1, n1, text).answered == text);
+  EXPECT_EQ(tls::LargeBuffer::taken(), 0);
+  std::array<tls::LargeBuffer, tls::kLargeBuffersMax> all;
+  for (tls::LargeBuffer& one : all) EXPECT_TRUE(one.try_take());
+  EXPECT_FALSE(tls::LargeBuffer().try_take());
+  EXPECT_TRUE(exchange(n1, n1, text).answered == text);
+}
+
+TEST(TlsWire, ConnectionThatFallsIdle_GivesItsLargeBufferBack) {
+  tls::Wire wire;
+  const std::unique_ptr<BIO, decltype(&BIO_free)> bio(wire.bio(), BIO_free);
+  std::string read(tls::kLargeBytes, ' ');
+  const auto pass = [&](std::size_t bytes) {
+    wire.arrived(bytes);
+    EXPECT_EQ(BIO_read(bio.get(), read.data(), static_cast<int>(read.size())), bytes);
+    wire.shrink();
+  };
+  ASSERT_EQ(wire.space(500).size(), 500U);
+  pass(500);
+  ASSERT_EQ(wire.space(500).size(), tls::kLargeBytes);
+  EXPECT_EQ(tls::LargeBuffer::taken(), 1);
+  pass(30'000);
+  EXPECT_EQ(tls::LargeBuffer::taken(), 0);
+  EXPECT_EQ(wire.space(500).size(), 500U);
 }
 
 TEST(Tls, ClosedWithoutHalfClose_SaysFarewellToo) {
