@@ -1,5 +1,5 @@
 // Benchmarks `narad cluster backup` and `restore` on three nodes with three copies: their rates,
-// their memory, and what other clients notice. README.md has the method.
+// their memory, and what other clients notice. results.md has the method.
 #include <filesystem>
 #include <stdexcept>
 #include <thread>

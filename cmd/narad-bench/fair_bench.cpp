@@ -1,5 +1,5 @@
 // Benchmarks fair topics on three nodes with three copies, and their table of keys by itself.
-// README.md has the method.
+// results.md has the method.
 #include <malloc.h>
 
 #include <atomic>

@@ -1,4 +1,4 @@
-// Benchmarks what stored leases cost on three nodes with three copies. README.md has the method.
+// Benchmarks what stored leases cost on three nodes with three copies. results.md has the method.
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>

@@ -1,7 +1,6 @@
 #include "cmd/narad-bench/load.h"
 
 #include <sys/epoll.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -276,7 +275,7 @@ std::unique_ptr<Client> redis_reader(Ledger& ledger, bool& finished) {
 
 struct Generator::Connection {
   explicit Connection(std::uint16_t port) : tcp(port) {}
-  Http tcp;  // only opens and owns the socket, which blocks and has TCP_NODELAY
+  Http tcp;  // only carries the bytes; its socket blocks and has TCP_NODELAY
   std::unique_ptr<Client> client;
   std::string buffer = std::string(4096, '\0');
   std::size_t filled = 0;
@@ -284,44 +283,48 @@ struct Generator::Connection {
 
 Generator::Generator(std::uint16_t port) : Generator(std::vector{port}) {}
 
-Generator::Generator(std::vector<std::uint16_t> ports)
-    : ports_(std::move(ports)), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
+Generator::Generator(std::vector<std::uint16_t> ports, Transport transport)
+    : ports_(std::move(ports)), transport_(transport), epoll_(::epoll_create1(EPOLL_CLOEXEC)) {}
 
 Generator::~Generator() { ::close(epoll_); }
+
+void Generator::connect(Connection& connection) {
+  connection.tcp.disconnect();
+  epoll_event event{EPOLLIN, {&connection}};
+  if (!connection.tcp.connect() ||
+      ::epoll_ctl(epoll_, EPOLL_CTL_ADD, connection.tcp.socket(), &event) != 0) {
+    throw std::runtime_error("cannot connect to the server");
+  }
+}
 
 void Generator::add(std::unique_ptr<Client> client) {
   const std::uint16_t port = ports_[connections_.size() % ports_.size()];
   Connection& connection = *connections_.emplace_back(std::make_unique<Connection>(port));
   connection.client = std::move(client);
-  epoll_event event{EPOLLIN, {&connection}};
-  if (!connection.tcp.connect() ||
-      ::epoll_ctl(epoll_, EPOLL_CTL_ADD, connection.tcp.socket(), &event) != 0) {
-    throw std::runtime_error(cat("cannot connect to the server on port ", port));
-  }
+  if (transport_.tls) connection.tcp.use_tls();
+  connect(connection);
   paused_.push_back(&connection);
 }
 
 void Generator::send_next(Connection& connection) {
-  std::string_view rest = connection.client->request();
-  if (rest.empty()) paused_.push_back(&connection);
-  while (!rest.empty()) {
-    const ssize_t sent = ::send(connection.tcp.socket(), rest.data(), rest.size(), MSG_NOSIGNAL);
-    if (sent < 0 && errno == EINTR) continue;
-    if (sent <= 0) throw std::runtime_error("the server closed a connection");
-    rest.remove_prefix(static_cast<std::size_t>(sent));
-  }
+  const std::string_view request = connection.client->request();
+  if (request.empty()) return paused_.push_back(&connection);
+  if (!connection.tcp.send(request)) throw std::runtime_error("the server closed a connection");
 }
 
 void Generator::receive(Connection& connection) {
+  // epoll would not report the rest of a TLS record.
+  const std::size_t room_min = transport_.tls ? 16 * 1024 : 1;
   std::string& buffer = connection.buffer;
-  if (connection.filled == buffer.size()) buffer.resize(4 * buffer.size());
-  const ssize_t received = ::recv(connection.tcp.socket(), &buffer[connection.filled],
-                                  buffer.size() - connection.filled, MSG_DONTWAIT);
-  if (received < 0 && errno == EAGAIN) return;
+  while (buffer.size() - connection.filled < room_min) buffer.resize(4 * buffer.size());
+  const ssize_t received =
+      connection.tcp.receive(&buffer[connection.filled], buffer.size() - connection.filled);
+  if (received < 0 && errno == EINTR) return;
   if (received <= 0) throw std::runtime_error("the server closed a connection");
   connection.filled += static_cast<std::size_t>(received);
   if (!connection.client->response({buffer.data(), connection.filled})) return;
   connection.filled = 0;
+  if (transport_.reconnects) connect(connection);
   send_next(connection);
 }
 

@@ -101,11 +101,16 @@ std::unique_ptr<Client> redis_producer(Traffic& traffic, int batch);
 // Gives the whole stream to the ledger, and then sets `finished`.
 std::unique_ptr<Client> redis_reader(Ledger& ledger, bool& finished);
 
+struct Transport {
+  bool tls = false;
+  bool reconnects = false;  // for each request; with TLS, it offers to resume its session
+};
+
 // Connections to one server, or to the nodes of one cluster, on 127.0.0.1.
 class Generator {
  public:
   explicit Generator(std::uint16_t port);
-  explicit Generator(std::vector<std::uint16_t> ports);
+  explicit Generator(std::vector<std::uint16_t> ports, Transport transport = {});
   Generator(const Generator&) = delete;
   ~Generator();
 
@@ -116,10 +121,12 @@ class Generator {
 
  private:
   struct Connection;
+  void connect(Connection& connection);
   void send_next(Connection& connection);
   void receive(Connection& connection);
 
   std::vector<std::uint16_t> ports_;
+  Transport transport_;
   int epoll_;
   std::vector<std::unique_ptr<Connection>> connections_;
   std::vector<Connection*> paused_;

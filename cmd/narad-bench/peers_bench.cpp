@@ -218,6 +218,7 @@ class Benchmark {
     Workload workload = row.workload;
     if (side == kSixPartitions) workload.partitions = 6;
     if (side == kOrdinaryTopic) workload.promise = Workload::Promise::none;
+    if (side == kNoTls) workload.transport.tls = false;
     RunOptions run = options_.run;
     // Earlier releases reroute some first messages, and so store them twice.
     if (side == kBaseline && workload.kind == Workload::Kind::first_messages) run.verify = false;

@@ -42,6 +42,7 @@ struct Workload {
   bool new_topic = false;      // a delivery is timed from the topic's first message on
   Promise promise = Promise::none;
   std::uint64_t keys = 65'536;  // at most that many
+  Transport transport = {};  // TLS is only for a cluster, which then has it everywhere, and a login
 };
 
 enum class Disks { local, cloud };

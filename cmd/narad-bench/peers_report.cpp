@@ -11,8 +11,8 @@ namespace narad::e2e::peers {
 namespace {
 
 constexpr std::array<const char*, kSides> kReferenceNames = {
-    "",         "Redis", "NATS", "baseline", "no I/O threads", "6 partitions", "an ordinary topic",
-    "a produce"};
+    "",       "Redis",    "NATS", "baseline", "no I/O threads", "6 partitions", "an ordinary topic",
+    "no TLS", "a produce"};
 // The names and colours of this build and its peers in the manual.
 constexpr std::array<const char*, kNats + 1> kBrokerNames = {"Narad", "Redis", "NATS"};
 constexpr std::array<const char*, kNats + 1> kColours = {"#0969da", "#d1600a", "#1a7f37"};
@@ -143,9 +143,9 @@ std::string format_value(double value, Unit unit) {
   for (std::size_t end = std::min(text.find('.'), text.size()); end > 3; end -= 3) {
     text.insert(end - 3, ",");
   }
-  return text + (unit == Unit::messages_per_second ? "/s"
-                 : unit == Unit::main_thread_us    ? " µs"
-                                                   : " ms");
+  return text + (unit == Unit::messages_per_second                         ? "/s"
+                 : unit == Unit::main_thread_us || unit == Unit::server_us ? " µs"
+                                                                           : " ms");
 }
 
 std::string render_table(const std::vector<Comparison>& comparisons) {

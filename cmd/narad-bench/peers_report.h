@@ -17,12 +17,13 @@ enum Side : std::size_t {
   kNoIoThreads,
   kSixPartitions,
   kOrdinaryTopic,
+  kNoTls,
   kProduce,  // the time of a produce in the same run of this build
   kSides
 };
 inline constexpr std::array<const char*, kSides> kSideNames = {
-    "This build",     "Redis",        "NATS",           "Baseline",
-    "No I/O threads", "6 partitions", "Ordinary topic", "A produce"};
+    "This build",   "Redis",          "NATS",   "Baseline", "No I/O threads",
+    "6 partitions", "Ordinary topic", "No TLS", "A produce"};
 
 enum class Unit {
   messages_per_second,  // more is better; for the other units, less is better
@@ -30,6 +31,7 @@ enum class Unit {
   p99_ms,
   elapsed_ms,
   main_thread_us,
+  server_us,
 };
 
 // One line of the table.

@@ -15,12 +15,12 @@ Workload on_cluster(Workload workload, int partitions = 6) {
   return workload;
 }
 
-// Replicated topics exist from release 0.8.0, and deduplication and order from 0.13.0.
+// Replicated topics exist from release 0.8.0. The other features need 0.13.0.
 bool can_run(std::string_view version, const Workload& workload) {
   if (workload.nodes == 1 || !version.starts_with("0.")) return true;
   version.remove_prefix(2);
   const int minor = parse_number<int>(version.substr(0, version.find('.'))).value_or(0);
-  return minor >= (workload.promise == Workload::Promise::none ? 8 : 13);
+  return minor >= (workload.promise == Workload::Promise::none && !workload.transport.tls ? 8 : 13);
 }
 
 double value_of(const Sample& sample, Unit unit) {
@@ -33,6 +33,8 @@ double value_of(const Sample& sample, Unit unit) {
       return sample.p99_ms;
     case Unit::elapsed_ms:
       return sample.elapsed_ms;
+    case Unit::server_us:
+      return sample.server_us;
     case Unit::main_thread_us:
       if (sample.main_thread_us <= 0)
         throw std::runtime_error("this kernel does not provide /proc/PID/schedstat");
@@ -87,6 +89,17 @@ std::vector<Case> all_cases(Disks disks) {
       {"cluster-flow",
        on_cluster({flow, 64, 1}),
        {{"Three nodes: produce, consume and ack", kRate, kNats}}},
+      {"cluster-tls",
+       on_cluster({.kind = produce, .connections = 64, .transport = {.tls = true}}),
+       {{"Three nodes with TLS: produce, 64 connections", kRate, kNoTls},
+        {"Three nodes with TLS: CPU per produce", Unit::server_us, kNoTls, 1.3}}},
+      {"cluster-tls-batch",
+       on_cluster({.kind = produce, .connections = 16, .batch = 100, .transport = {.tls = true}}),
+       {{"Three nodes with TLS: produce, batches of 100", kRate, kNoTls},
+        {"Three nodes with TLS: CPU per message in batches", Unit::server_us, kNoTls, 1.2}}},
+      {"cluster-tls-reconnect",
+       on_cluster({.kind = produce, .connections = 6, .transport = {true, true}}),
+       {{"Three nodes with TLS: CPU per new connection", Unit::server_us, kNoTls, 4}}},
       {"cluster-failover",
        on_cluster({failover}),
        {{"Three nodes: failover after SIGKILL", Unit::elapsed_ms, kNats}}},
@@ -152,7 +165,7 @@ std::vector<Side> sides_of(const Case& row, const Rivals& rivals) {
   if (reference == kNoIoThreads) return {kThisBuild, kNoIoThreads};
   std::vector<Side> sides{kThisBuild};
   if ((reference == kRedis && rivals.redis) || (reference == kNats && rivals.nats) ||
-      reference == kSixPartitions || reference == kOrdinaryTopic) {
+      reference == kSixPartitions || reference == kOrdinaryTopic || reference == kNoTls) {
     sides.push_back(reference);
   }
   if (rivals.baseline_version && can_run(*rivals.baseline_version, row.workload))

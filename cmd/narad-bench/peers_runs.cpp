@@ -13,6 +13,7 @@
 #include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad-bench/outage.h"
 #include "cmd/narad-bench/peers_report.h"
+#include "cmd/narad-bench/secure_cluster.h"
 #include "cmd/narad/e2e/replicas.h"
 #include "pkg/base/text.h"
 
@@ -37,16 +38,15 @@ std::string basic_authorization() {
 class NaradRun {
  public:
   NaradRun(const std::vector<std::uint16_t>& ports, Servers servers, const Workload& workload,
-           const RunOptions& options)
+           const RunOptions& options, const std::string& authorization = "")
       : workload_(workload),
         options_(options),
         servers_(std::move(servers)),
         http_(ports.front()),
-        generator_(ports) {
-    if (workload.authenticated) {
-      calls_.authorization = basic_authorization();
-      http_.set_headers({{"Authorization", calls_.authorization}});
-    }
+        generator_(ports, workload.transport) {
+    calls_.authorization = workload.authenticated ? basic_authorization() : authorization;
+    if (!calls_.authorization.empty()) http_.set_headers({{"Authorization", calls_.authorization}});
+    if (workload.transport.tls) http_.use_tls();
     calls_.topics = workload.topics;
     traffic_.keys = workload.keys;
     traffic_.deduplicated = workload.promise != Workload::Promise::none;
@@ -340,6 +340,15 @@ Sample run_cluster(const NaradServer& server, const Storage& storage, const Work
   }
 }
 
+Sample run_secure_cluster(const NaradServer& server, const Storage& storage,
+                          const Workload& workload, const RunOptions& options) {
+  const SecureCluster cluster(server, storage.directories);
+  cluster.create_topic("t", workload.partitions);
+  return NaradRun(cluster.ports(), {cluster.pids(), storage.writes}, workload, options,
+                  cluster.authorization())
+      .run();
+}
+
 Sample run_narad_failover(const NaradServer& server, const Storage& storage,
                           const RunOptions& options) {
   const Result<Outage> outage = measure_outage({.fault = Fault::kill,
@@ -359,6 +368,7 @@ Sample run_narad(const NaradServer& server, const Storage& storage, const Worklo
                  const RunOptions& options) {
   if (workload.kind == Workload::Kind::failover)
     return run_narad_failover(server, storage, options);
+  if (workload.transport.tls) return run_secure_cluster(server, storage, workload, options);
   return workload.nodes == 1 ? run_node(server, storage, workload, options)
                              : run_cluster(server, storage, workload, options);
 }

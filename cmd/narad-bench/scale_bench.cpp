@@ -1,6 +1,6 @@
 // Benchmarks three nodes with many partitions, of which few hold data: creating them, what they
 // cost while idle, the requests that read all of them, a restart, a failover and a join.
-// README.md has the method.
+// results.md has the method.
 #include <algorithm>
 #include <boost/json.hpp>
 #include <cstdio>

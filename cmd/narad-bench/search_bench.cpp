@@ -1,5 +1,5 @@
 // Benchmarks finding, rescheduling and deleting one message in a large backlog, on three nodes with
-// three copies. README.md has the method.
+// three copies. results.md has the method.
 #include <stdexcept>
 
 #include "cmd/narad-bench/figures.h"

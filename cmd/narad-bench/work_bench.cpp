@@ -1,5 +1,5 @@
 // Benchmarks `narad work` with /bin/true: its rate beside xargs, its idle CPU time and its memory.
-// README.md has the method.
+// results.md has the method.
 #include <stdexcept>
 #include <thread>
 
