@@ -17,6 +17,8 @@
 namespace narad::cli {
 namespace {
 
+constexpr std::uint64_t kBackupRateMin = 1000;
+
 Task<Result<backup::BackupReport>> back_up_to_file(Session& s, backup::BackupOptions options) {
   BackupSession session(s);
   NewFile file(s.env, s.args.operand(0));
@@ -86,6 +88,8 @@ Task<Result<int>> back_up(Session& s) {
   if (s.args.given("max-rate")) {
     const Result<std::uint64_t> rate = parse_rate(s.args.text("max-rate"));
     if (!rate) co_return usage(s, rate.error().text());
+    if (rate.value() > 0 && rate.value() < kBackupRateMin)
+      co_return usage(s, "--max-rate must be at least 1KB/s: add a unit, as in 20MB/s");
     options.bytes_per_second = rate.value();
   }
   const auto report = co_await (path == "-" ? back_up_to_output : back_up_to_file)(s, options);
@@ -95,12 +99,14 @@ Task<Result<int>> back_up(Session& s) {
   }
   const backup::Catalog& catalog = report.value().catalog;
   print_some(s, "notice: deleted during the backup, and so omitted: topic ", catalog.deleted);
+  const backup::Names& notes = report.value().notes;
+  print_some(s, "notice: ", {notes.begin(), notes.end()});
   print_some(s, "missing: ", catalog.missing);
   print_backup_report(s, report.value());
   if (!report.value().is_finished) {
     complain(s.terminal,
              "no backup was written, because it would be incomplete: repeat it when the cluster is "
-             "whole, or add --partial to keep the rest");
+             "whole (see narad cluster doctor), or add --partial to keep the rest");
   }
   co_return catalog.missing.empty() ? 0 : kRefused;
 }

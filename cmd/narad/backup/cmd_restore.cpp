@@ -109,7 +109,7 @@ void show_plan(Session& s, const backup::Catalog& catalog, const backup::Plan& p
   } else if (s.args.flag("check") || s.args.flag("dry-run")) {
     print_json(s.terminal, plan_json(s, catalog, plan, nullptr));
   }
-  print_some(s, "warning: the backup lacks ", catalog.missing);
+  print_some(s, "warning: the backup may lack messages: ", catalog.missing);
   print_some(s, "notice: ", plan.notes);
 }
 
@@ -138,6 +138,32 @@ Result<std::optional<backup::RestoreProgress>> read_restore_progress(const std::
   return std::optional(std::move(progress).value());
 }
 
+// Keeps a second restore from using the same progress file, for as long as it exists.
+class ProgressLock {
+ public:
+  ProgressLock(FileSystem& fs, const std::string& progress) : fs_(fs), path_(progress + ".lock") {}
+  ProgressLock(const ProgressLock&) = delete;
+  ~ProgressLock() {
+    if (file_) (void)fs_.remove(path_);  // Proof: it is empty.
+  }
+
+  // Returns false if another process has the lock. Where it cannot be created, nor can the
+  // progress.
+  bool take() {
+    auto file = fs_.open(path_, OpenMode::create);
+    if (!file) return true;
+    if (const Result<bool> locked = file.value()->try_lock(); locked && !locked.value())
+      return false;
+    file_ = std::move(file).value();
+    return true;
+  }
+
+ private:
+  FileSystem& fs_;
+  const std::string path_;
+  std::unique_ptr<File> file_;
+};
+
 Task<Result<int>> restore_contents(Session& s, BackupSession& session,
                                    const backup::Contents& contents, backup::Input input) {
   const std::string path =
@@ -145,11 +171,16 @@ Task<Result<int>> restore_contents(Session& s, BackupSession& session,
   const auto explained = [&](const Error& error) {
     if (error.code() != Errc::exists) return error;
     return refuse(cat("cannot continue the restore in ", path, ": ", error.text(),
-                      "; to begin anew, remove that file, or name another with --progress"));
+                      "; to begin anew, delete the topics that it has created, and remove that "
+                      "file. Any other restore needs its own --progress"));
   };
   backup::RestoreOptions options{s.args.list("topic"), s.args.flag("append"), s.args.flag("paused"),
-                                 static_cast<std::uint32_t>(s.args.integer("replication-factor"))};
+                                 static_cast<std::uint32_t>(s.args.integer("replication-factor")),
+                                 s.args.flag("allow-repeats")};
   backup::Restore restore(session.context(), contents, std::move(input), std::move(options));
+  ProgressLock lock(s.env.fs, path);
+  if (!s.args.flag("dry-run") && !lock.take())
+    co_return refuse(cat("another restore is running with ", path, ": wait for it, or stop it"));
   const auto earlier = read_restore_progress(path);
   if (!earlier) co_return explained(earlier.error());
   const Result<void> prepared = co_await restore.prepare(earlier.value());
@@ -209,7 +240,8 @@ Task<Result<int>> restore_file(Session& s, BackupSession& session) {
 
 Task<Result<int>> restore_backup(Session& s) {
   if (refuses_empty(s, {"progress"})) co_return kUsage;
-  for (const char* flag : {"append", "paused", "replication-factor", "dry-run", "progress"}) {
+  for (const char* flag :
+       {"append", "paused", "replication-factor", "dry-run", "progress", "allow-repeats"}) {
     if (s.args.flag("check") && s.args.given(flag))
       co_return usage(s, cat("--check only reads the file, and takes no --", flag));
   }
@@ -235,7 +267,8 @@ CommandSpec restore_command() {
       .summary = "Create the topics and users of a backup, and send its messages",
       .details =
           "FILE comes from narad cluster backup. The cluster may be another one, of any size. Jobs "
-          "that have finished since the backup run again. It needs an admin, and feature level "
+          "that have finished since the backup run again. It needs an admin, or root to create "
+          "admins, and feature level "
           "14.\n\n"
           "The command verifies the whole file and shows its plan. If standard input and output "
           "are terminals, it then asks. It creates the missing users and topics, and resumes the "
@@ -246,7 +279,8 @@ CommandSpec restore_command() {
       .flags = {{"topic", 0, list, "", "PATTERN",
                  "only these topics, by name or as PREFIX*, with their children and dead-letter "
                  "topics, and without users; may be repeated"},
-                {"append", 0, boolean, "false", "", "add the messages to topics that exist"},
+                {"append", 0, boolean, "false", "",
+                 "add the messages to the named topics that exist"},
                 {"paused", 0, boolean, "false", "", "leave the new topics paused"},
                 {"replication-factor", 0, integer, "0", "N",
                  "give the new topics this many copies; 0: as in the backup", 0,
@@ -255,6 +289,8 @@ CommandSpec restore_command() {
                 {"check", 0, boolean, "false", "", "verify and list the file, without a server"},
                 {"progress", 0, text, "", "FILE",
                  "where to keep the progress (default: FILE.progress, beside the backup)"},
+                {"allow-repeats", 0, boolean, "false", "",
+                 "continue although an ordered topic may get one batch twice"},
                 kBackupRetryFor,
                 kYes,
                 kOutput},

@@ -137,8 +137,14 @@ Task<std::string> job_queue_note(Session& s) {
     co_return cat(note, "  There is no limit on its deliveries.\n", protection);
   note += cat("  After ", counted(topic.max_deliveries, "delivery", "deliveries"), ", it goes to ",
               topic.dead_letter_topic, ".\n");
-  if (const auto dead = co_await s.client.topic(topic.dead_letter_topic))
+  if (const auto dead = co_await s.client.topic(topic.dead_letter_topic)) {
     note += cat("  Its dead letters ", kept_text(dead.value()), ".\n");
+    if (topic.is_protected && !dead.value().is_protected) {
+      co_return cat(note,
+                    "  It is protected. To protect its dead letters too, run narad topic edit ",
+                    topic.dead_letter_topic, " --protected.\n");
+    }
+  }
   co_return note + protection;
 }
 

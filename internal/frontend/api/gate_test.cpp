@@ -91,7 +91,8 @@ TEST(Restore, ProducerWhoDoesNotOwnTheTopic_IsStillChecked) {
     return f.post("/v1/topics/orders/produce:batch", R"({"value":{},"returned":true})").status;
   };
   EXPECT_EQ(return_one("producer"), 403);
-  EXPECT_EQ(return_one("owner"), 202);
+  EXPECT_EQ(return_one("owner"), 403);
+  EXPECT_EQ(return_one("admin"), 202);
 }
 
 TEST(Login, UnknownPathsAndMethods_Need401First) {

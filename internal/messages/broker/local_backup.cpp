@@ -34,8 +34,9 @@ PartitionPositions positions_of(delivery::Delivery& consumers, Offset oldest, Un
 
 struct BackupPage {
   BackupPageHead head;
-  std::vector<StoredRecord> records;
+  std::vector<formats::BackupRecord> records;
   std::size_t bytes = 0;
+  bool has_places = false;
 };
 
 // Adds the result of one read from `page.head.next`, up to `end`.
@@ -59,20 +60,36 @@ Task<Result<void>> read_for_backup(Partition& log, Offset end, BackupPage& page)
     page.head.freed |= absent.from < std::min(end, log.first_segment().base);
   for (StoredRecord& record : batch.records) {
     if (record.offset >= end) break;
+    const MessageId place =
+        page.has_places ? record.place_id(log.incarnation(), log.name().partition) : MessageId();
     record.id = record.id_at(log.incarnation(), log.name().partition);
     record.commit_time = log.committed_at(record);
     page.bytes += record.bytes();
-    page.records.push_back(std::move(record));
+    page.records.push_back({std::move(record), place});
   }
   page.head.next = std::min(batch.next, end);
   co_return ok();
 }
 
-std::string text_of(BackupPage page, const TopicPartition& from) {
+bool has_child_with_window(const metastore::State& state, const std::string& topic) {
+  const metastore::TopicRow* parent = state.topics.find(topic);
+  return parent != nullptr &&
+         std::ranges::any_of(parent->topic.children, [&](const std::string& name) {
+           const metastore::TopicRow* child = state.topics.find(name);
+           return child != nullptr && child->topic.ordering.deduplicates();
+         });
+}
+
+std::string text_of(BackupPage page, const TopicPartition& from, const metastore::State& state) {
+  const formats::OriginIsBound is_bound = [&](const DeadLetterOrigin& origin) {
+    const metastore::TopicRow* source = state.topics.find(origin.topic);
+    return source != nullptr && source->topic.incarnation == origin.incarnation;
+  };
   page.head.records = page.records.size();
   std::string text = json::encode(page.head, formats::describe_page_head) + '\n';
   text.reserve(page.bytes * 3 / 2 + 200 * page.records.size());
-  for (const StoredRecord& record : page.records) formats::append_backup_record(text, from, record);
+  for (const formats::BackupRecord& record : page.records)
+    formats::append_backup_record(text, from, record, is_bound);
   return text;
 }
 
@@ -108,6 +125,7 @@ Task<Result<std::string>> LocalBroker::backup_records(BackupCall call) {
   const auto& [topic, pin] = queue;
   if (!pin || (*pin)->by_move != call.ownership) co_return storage::changing_owner();
   BackupPage page;
+  page.has_places = has_child_with_window(*metastore_.view(), call.partition.topic);
   const Deadline until = Deadline::after(env_, kBackupPageTime);
   for (std::size_t run = 0; run < call.offsets.size();) {
     const Offset end = call.offsets[run + 1];
@@ -120,8 +138,8 @@ Task<Result<std::string>> LocalBroker::backup_records(BackupCall call) {
         until.passed(env_))
       break;
   }
-  auto job = [page = std::move(page), from = call.partition]() mutable {
-    return text_of(std::move(page), from);
+  auto job = [page = std::move(page), from = call.partition, view = metastore_.view()]() mutable {
+    return text_of(std::move(page), from, *view);
   };
   co_return co_await blocking(env_, "backup: format records", std::move(job));
 }

@@ -42,7 +42,8 @@ std::uint64_t Progress::advance(Offset to) {
 bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limits, UnixMillis now,
                 std::optional<UnixMillis> committed) {
   if (record.offset != end_) return false;
-  if (cursor.delay_ms > 0) {
+  // A returned record is not copied, and would count as waiting for the child.
+  if (cursor.delay_ms > 0 && !is_returned(record.attributes)) {
     last_due_ = committed.value_or(record.commit_time).plus(cursor.delay_ms);
     if (!first_due_) first_due_ = last_due_;
     if (now < *last_due_) return false;

@@ -65,6 +65,7 @@ void describe_positions(PartitionPositions& positions, json::Table& t) {
 void describe_backup_state(TopicBackupState& state, json::Table& t) {
   t.hex("id", state.id);
   t.optional("paused", state.paused);
+  t.optional("lost_dead_letter_topic", state.lost_dead_letter_topic);
   t.optional_objects("links", state.links, describe_child);
   t.optional("obstacles", state.obstacles);
   t.objects("partitions", state.partitions, describe_partition_state);
@@ -93,24 +94,29 @@ void describe_backup_call(BackupCall& call, json::Table& t) {
   describe_bounds("offsets", call.offsets, t);
 }
 
-void append_backup_record(std::string& out, const TopicPartition& from,
-                          const StoredRecord& record) {
+void append_backup_record(std::string& out, const TopicPartition& from, const BackupRecord& saved,
+                          const OriginIsBound& is_bound) {
+  const StoredRecord& record = saved.stored;
+  const MessageAttributes attributes = decode_attributes(record.attributes);
   out += cat(R"({"topic":")", from.topic, R"(","partition":)", from.partition, R"(,"offset":)",
              record.offset, R"(,"committed_at_ms":)", record.commit_time);
   if (const auto due = due_time(record.attributes, record.commit_time))
     out += cat(R"(,"due_at_ms":)", *due);
   if (is_returned(record.attributes)) out += R"(,"returned":true)";
+  if (!saved.place.empty()) out += cat(R"(,"place":")", to_string(saved.place), '"');
+  if (is_marked_as_copy(record.attributes))
+    append_json_string(out += R"(,"copy_of":)", attributes.deduplication_id);
   out.append(kBackupMessageMember).append(R"({"id":")");
   append_message_id(out, record.id);
   out += '"';
   append_text_or_base64(out, "key", record.key);
   append_text_or_base64(out, "value", record.payload);
-  const MessageAttributes attributes = decode_attributes(record.attributes);
   if (looks_generated(record.key) && !attributes.chosen_key) out += R"(,"generated_key":true)";
   if (!attributes.headers.empty()) append_json_headers(out += R"(,"headers":)", attributes.headers);
   for (const DeadLetterOrigin& origin : attributes.origins) {
     out += &origin == attributes.origins.data() ? R"(,"dead_letter":[)" : ",";
     out += dead_letter_json(origin);
+    if (!is_bound(origin)) out.insert(out.size() - 1, R"(,"unbound":true)");
   }
   out += attributes.origins.empty() ? "}}\n" : "]}}\n";
 }

@@ -31,6 +31,8 @@ TopicBackupState outline_of(const metastore::State& state, const metastore::Topi
       out.links.push_back({name, child->topic.attach_epoch});
   }
   out.partitions.resize(row.assignments.size());
+  if (row.topic.dead_letter_topic_deleted())
+    out.lost_dead_letter_topic = row.topic.dead_letter_topic;
   return out;
 }
 

@@ -73,9 +73,13 @@ class Backup {
     NARAD_CO_TRY(co_await for_each_topic("reading positions", &Backup::read_positions));
     if (must_stop()) co_return ok();
     NARAD_CO_TRY(co_await select_topics());
-    NARAD_CO_TRY(co_await for_each_topic("waiting for the WALs", &Backup::read_ends));
+    // The file must have the original of each copy that a child has beyond its parent's cursor.
+    NARAD_CO_TRY(co_await for_each_topic("waiting for the WALs", &Backup::read_ends_of_child));
+    NARAD_CO_TRY(co_await for_each_topic("waiting for the WALs", &Backup::read_ends_of_other));
     if (must_stop()) co_return ok();
     NARAD_CO_TRY(co_await copy_records());
+    // Its jobs may have moved beyond the ends of other topics.
+    if (!deleted_.empty()) unfinished_ = "topics were deleted";
     // A definition must not name a topic that the file omits.
     auto& topics = catalog().definitions.topics;
     for (const std::string& name : std::exchange(deleted_, {})) topics.erase(name);
@@ -140,7 +144,18 @@ class Backup {
     return ok();
   }
 
-  void note_obstacles(const std::string& name, const TopicBackupState& state) {
+  void note_obstacles(const std::string& name, TopicBackupState state) {
+    // A node that is down is the same obstacle for every topic.
+    for (const std::string& obstacle : state.obstacles) {
+      const auto [at, is_new] = hindered_.try_emplace(obstacle, catalog().missing.size(), Names());
+      auto& [index, names] = at->second;
+      names.insert(name);
+      if (is_new) catalog().missing.emplace_back();
+      catalog().missing[index] =
+          cat("topic ", *names.begin(),
+              names.size() > 1 ? cat(" and ", names.size() - 1, " more") : "", ": ", obstacle);
+    }
+    state.obstacles.clear();
     for (std::string& obstacle : obstacles_of(name, state)) add_missing(std::move(obstacle));
     const std::vector<PartitionRounds>& partitions = topics_[name].partitions;
     for (std::size_t p = 0; p < partitions.size(); ++p) {
@@ -158,16 +173,29 @@ class Backup {
       co_return note_failure(name, "topic " + name, state.error());
     }
     unread_.erase(name);
+    if (const std::string& lost = state.value().lost_dead_letter_topic; !lost.empty()) {
+      report_.notes.insert(cat("topic ", name,
+                               " is saved without its limit on deliveries, because its dead-letter "
+                               "topic was deleted: run narad topic edit ",
+                               name, " --dead-letter-topic ", lost));
+    }
     topics_[name].take_positions(state.value());
     note_obstacles(name, state.value());
     co_return ok();
   }
 
-  Task<Result<void>> read_ends(std::string name) {
-    if (unread_.contains(name)) co_return ok();
+  Task<Result<void>> read_ends_of_child(std::string name) {
+    return read_ends(std::move(name), true);
+  }
+  Task<Result<void>> read_ends_of_other(std::string name) {
+    return read_ends(std::move(name), false);
+  }
+  Task<Result<void>> read_ends(std::string name, bool of_child) {
+    const bool is_child = !catalog().definitions.topics.at(name).parent.empty();
+    if (is_child != of_child || unread_.contains(name)) co_return ok();
     const auto state = co_await read_state(context_, name, "ends");
     if (!state) co_return note_failure(name, "topic " + name, state.error());
-    if (!topics_[name].take_ends(state.value())) unfinished_ = "the children of topics changed";
+    if (!topics_[name].take_ends(state.value())) unfinished_ = "topics or their children changed";
     note_obstacles(name, state.value());
     co_return ok();
   }
@@ -259,7 +287,9 @@ class Backup {
   Names deleted_;                              // since the last export
   Names unread_;                               // the topics without positions in this round
   Names named_;                                // as missing
-  std::string unfinished_;                     // why another round is needed
+  // By obstacle: its place in the list of what is missing, and the topics that have met it.
+  std::map<std::string, std::pair<std::size_t, Names>> hindered_;
+  std::string unfinished_;  // why another round is needed
   std::uint64_t sections_ = 0, offsets_wanted_ = 0, offsets_read_ = 0;
   Nanos began_{0};
 };

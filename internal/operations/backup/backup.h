@@ -22,6 +22,7 @@ struct BackupOptions {
 struct BackupReport {
   Catalog catalog;
   int rounds = 0;
+  Names notes;
   bool is_finished = false;  // the output has its last line
 };
 

@@ -264,6 +264,8 @@ Result<std::optional<Record>> FileReader::next() {
   fields.field("offset", record.offset).field("committed_at_ms", record.committed);
   fields.field("due_at_ms", record.due);
   if (fields.has("returned")) fields.field("returned", record.returned);
+  if (fields.has("place")) fields.field("place", record.place);
+  if (fields.has("copy_of")) fields.field("copy_of", record.copy_of);
   if (!fields.ok()) return at_line(fields.problem());
   if (!is_time(record.committed) || !is_time(record.due.value_or(record.committed)))
     return at_line("a time is out of range");

@@ -65,6 +65,8 @@ struct Record {
   std::optional<UnixMillis> due;
   bool returned = false;     // the topic's children do not get it
   std::string_view message;  // a JSON object with members; valid until the next call of the reader
+  // In a child with a window, a copy has the place of its original. Both are empty otherwise.
+  std::string place = {}, copy_of = {};
 };
 
 // Reads up to the buffer's size at an offset of the file. Returns 0 at its end.

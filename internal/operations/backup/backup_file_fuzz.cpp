@@ -23,7 +23,7 @@ void read_all(std::string_view text) {
     const auto record = reader.next();
     if (!record) return;
     if (!record.value()) break;
-    for (const Restored& message : restored_from(*record.value(), contents.catalog))
+    for (const Restored& message : restored_from(*record.value(), contents.catalog, contents.owed))
       contents.tallies[*message.topic].add(message, contents.catalog.started);
   }
   (void)plan_restore(contents, {}, {}, {});

@@ -37,7 +37,7 @@ std::string file_with(const PartitionPositions& positions) {
     return ok();
   });
   const TopicPartition source{"orders", PartitionId(1)};
-  formats::append_backup_record(lines, source, {Offset(7), UnixMillis(5), "k", "a\nb"});
+  formats::append_backup_record(lines, source, {{Offset(7), UnixMillis(5), "k", "a\nb"}}, {});
   Catalog catalog;
   catalog.definitions = parse_export(R"({"topics":[{"name":"orders"}],"users":[]})").value();
   catalog.sections[3] = {source, positions};
@@ -91,7 +91,7 @@ TEST(BackupFile, FrozenVersion1_IsReadWhole) {
   std::map<std::string, std::pair<int, int>> found;  // messages, and delayed ones
   FileReader reader = reader_of(text);
   for (auto record = reader.next().value(); record; record = reader.next().value()) {
-    for (const Restored& message : restored_from(*record, catalog)) {
+    for (const Restored& message : restored_from(*record, catalog, {})) {
       ++found[*message.topic].first;
       found[*message.topic].second += message.due > catalog.ended ? 1 : 0;
     }

@@ -27,6 +27,21 @@ std::string text_of(const RestoreOptions& options) {
   return joined(flags, " ");
 }
 
+Begun begun_in(const RestoreProgress& progress) {
+  return {{progress.new_topics.begin(), progress.new_topics.end()},
+          {progress.new_users.begin(), progress.new_users.end()}};
+}
+
+// Returns nullopt if a partition has not answered.
+std::optional<std::uint64_t> records_of(const TopicBackupState& state) {
+  std::uint64_t sum = 0;
+  for (const PartitionBackupState& partition : state.partitions) {
+    if (!partition.obstacle.empty()) return std::nullopt;
+    sum += partition.end.value();
+  }
+  return sum;
+}
+
 Error another_restore(std::string_view why) { return Error(Errc::exists, std::string(why)); }
 
 Error was_replaced(const std::string& topic) {
@@ -57,14 +72,24 @@ Result<Contents> read_contents(Context& context, const Input& input, std::uint64
             FileReader(watched(context, input, {"verifying", 0, bytes, {}})).skim());
   for (const auto& [name, topic] : contents.catalog.definitions.topics) contents.tallies[name];
   const UnixMillis now = context.env.clock.wall_millis();
-  FileReader reader(watched(context, input, {"counting", 0, bytes, {}}));
-  for (;;) {
-    NARAD_TRY(const std::optional<Record> record, reader.next());
-    if (!record) break;
-    for (const Restored& message : restored_from(*record, contents.catalog))
-      contents.tallies[*message.topic].add(message, now);
+  const auto for_each_record = [&](std::string_view step, const auto& visit) -> Result<void> {
+    for (FileReader reader(watched(context, input, {step, 0, bytes, {}}));;) {
+      NARAD_TRY(const std::optional<Record> record, reader.next());
+      if (!record && reader.catalog().sha256 != contents.catalog.sha256) return file_has_changed();
+      if (!record) return ok();
+      visit(*record);
+    }
+  };
+  if (OwedCopies::are_possible(contents.catalog)) {
+    NARAD_TRY(for_each_record("matching copies", [&](const Record& record) {
+      contents.owed.add(record, contents.catalog);
+    }));
+    contents.owed.sort();
   }
-  if (reader.catalog().sha256 != contents.catalog.sha256) return file_has_changed();
+  NARAD_TRY(for_each_record("counting", [&](const Record& record) {
+    for (const Restored& message : restored_from(record, contents.catalog, contents.owed))
+      contents.tallies[*message.topic].add(message, now);
+  }));
   return contents;
 }
 
@@ -72,6 +97,7 @@ Result<Contents> read_contents(Context& context, const Input& input, std::uint64
 
 Task<Result<void>> Restore::prepare(std::optional<RestoreProgress> earlier) {
   const bool continues = earlier.has_value();
+  may_repeat_a_batch_ = continues;
   progress_ = std::move(earlier).value_or(RestoreProgress());
   if (!continues) {
     progress_.sha256 = contents_.catalog.sha256;
@@ -83,9 +109,7 @@ Task<Result<void>> Restore::prepare(std::optional<RestoreProgress> earlier) {
   if (continues) {
     NARAD_CO_TRY(co_await check_earlier(cluster));
   }
-  const Begun begun{{progress_.new_topics.begin(), progress_.new_topics.end()},
-                    {progress_.new_users.begin(), progress_.new_users.end()}};
-  NARAD_CO_TRY(plan_, plan_restore(contents_, cluster, options_, begun));
+  NARAD_CO_TRY(plan_, plan_restore(contents_, cluster, options_, begun_in(progress_)));
   if (progress_.stage != Stage::definitions) co_return ok();
   NARAD_CO_TRY(co_await check_ordered_topics());
   NARAD_CO_TRY(co_await import_definitions(true));
@@ -111,7 +135,20 @@ Task<Result<void>> Restore::check_earlier(const Definitions& cluster) {
   NARAD_CO_TRY(
       co_await for_each_index(context_, progress_.topics.size(), kRequestsAtOnce, confirm));
   wal_obstacles_.clear();
+  with_other_records_.clear();
   co_return ok();
+}
+
+// The operator may have taken long to confirm the plan.
+Task<Result<void>> Restore::check_plan_holds() {
+  NARAD_CO_TRY(const Definitions cluster, co_await export_definitions(context_, false));
+  NARAD_CO_TRY(const Plan now, plan_restore(contents_, cluster, options_, begun_in(progress_)));
+  if (now.definitions != plan_.definitions) {
+    co_return Error(Errc::conflict,
+                    "topics or users were created or deleted since the plan was made; nothing was "
+                    "changed, so repeat the command");
+  }
+  co_return co_await check_ordered_topics();
 }
 
 Task<Result<void>> Restore::check_ordered_topics() {
@@ -141,7 +178,7 @@ Task<Result<void>> Restore::check_ordered_topics() {
 Task<Result<std::vector<std::string>>> Restore::import_definitions(bool dry_run) {
   std::vector<std::string> notes;
   const Request request{http::Method::post,
-                        dry_run ? "/v1/cluster/import?dry_run=true" : "/v1/cluster/import",
+                        cat("/v1/cluster/import?only_paused=true", dry_run ? "&dry_run=true" : ""),
                         plan_.definitions};
   for (bool is_complete = plan_.definitions.empty(); !is_complete;) {
     Result<std::string> body = co_await insist(context_, request);
@@ -150,6 +187,11 @@ Task<Result<std::vector<std::string>>> Restore::import_definitions(bool dry_run)
           cat("this cluster refuses the definitions: ", body.error().text(),
               ". If it has too few nodes, add --replication-factor; for any other difference, "
               "create the topic yourself, and add --append"));
+    }
+    if (!body && body.error().code() == Errc::forbidden && !plan_.users.empty()) {
+      co_return body.error().with_text(
+          cat("the users cannot be created: ", body.error().text(),
+              ". Restore as root, or leave the users out with --topic '*'"));
     }
     NARAD_CO_TRY(body);
     NARAD_CO_TRY(const json::Document report,
@@ -167,9 +209,12 @@ Task<Result<RestoreReport>> Restore::run(Save save) {
   const auto begin = [&](Stage stage) {
     progress_.stage = stage;
     progress_.records = 0;
+    progress_.saved_at = context_.env.clock.wall_millis();
     return save(progress_);
   };
   if (progress_.stage == Stage::definitions) {
+    NARAD_CO_TRY(co_await check_plan_holds());
+    may_repeat_a_batch_ = false;
     progress_.new_topics.clear();
     for (const auto& [name, target] : plan_.targets) {
       if (target.action == Action::create) progress_.new_topics.push_back(name);
@@ -200,6 +245,11 @@ Task<Result<RestoreReport>> Restore::run(Save save) {
   };
   NARAD_CO_TRY(
       co_await for_each_index(context_, progress_.topics.size(), kRequestsAtOnce, confirm));
+  for (const std::string& name : with_other_records_) {
+    report_.notes.push_back(cat("topic ", name,
+                                " is ordered, and has got other messages during the restore, so "
+                                "older messages of a key may follow newer ones"));
+  }
   if (!wal_obstacles_.empty()) {
     report_.notes.push_back(
         cat("all messages are stored, but some may reach their partitions later: ",
@@ -217,6 +267,12 @@ Task<Result<void>> Restore::identify_topic(std::size_t index) {
   NARAD_CO_TRY(const TopicBackupState state,
                co_await read_state(context_, topic.name, "ends", false));
   topic.id = state.id;
+  const Target& target = plan_.targets.at(topic.name);
+  if (state.paused && target.action == Action::append)
+    report_.notes.push_back(
+        cat("topic ", topic.name, " was paused before the restore, and stays so"));
+  if (!target.topic.ordered) co_return ok();
+  topic.records = target.action == Action::create ? 0 : records_of(state);
   co_return ok();
 }
 
@@ -226,6 +282,8 @@ Task<Result<void>> Restore::confirm_topic(std::size_t index) {
   if (state ? state.value().id != topic.id : state.error().has(reasons::kTopicNotFound))
     co_return was_replaced(topic.name);
   NARAD_CO_TRY(state);
+  if (topic.records && records_of(state.value()).value_or(0) > *topic.records)
+    with_other_records_.insert(topic.name);
   for (std::string& obstacle : obstacles_of(topic.name, state.value()))
     wal_obstacles_.insert(std::move(obstacle));
   co_return ok();
@@ -304,12 +362,21 @@ Task<Result<void>> Restore::send_stage(const Save& save) {
     NARAD_CO_TRY(const std::optional<Record> record, reader.next());
     if (!record && reader.catalog().sha256 != progress_.sha256) co_return file_has_changed();
     if (record && ++records > progress_.records) {
-      for (const Restored& message : restored_from(*record, contents_.catalog)) {
+      for (const Restored& message : restored_from(*record, contents_.catalog, contents_.owed)) {
         if (message.is_copy == sends_copies) add_message(batch, *record, message);
       }
     }
     if (record && batch.messages < kBatchMessagesMax && batch.bytes < kBatchBytesMax) continue;
+    if (std::exchange(may_repeat_a_batch_, false)) {
+      NARAD_CO_TRY(co_await check_repeats_are_dropped(batch));
+    }
     NARAD_CO_TRY(co_await send_batch(batch));
+    for (const auto& [place, part] : batch.parts) {
+      const auto topic = std::ranges::lower_bound(progress_.topics, place.first, {},
+                                                  &RestoreProgress::Topic::name);
+      if (topic != progress_.topics.end() && topic->records) *topic->records += part.messages;
+    }
+    progress_.saved_at = context_.env.clock.wall_millis();
     progress_.sent += std::exchange(batch, {}).messages;
     progress_.records = records;
     NARAD_CO_TRY(save(progress_));
@@ -318,27 +385,73 @@ Task<Result<void>> Restore::send_stage(const Save& save) {
   }
 }
 
+// An earlier attempt may have stored this batch. Only the window drops it then.
+Task<Result<void>> Restore::check_repeats_are_dropped(const Batch& batch) {
+  if (options_.allows_repeats) co_return ok();
+  const std::int64_t since_ms =
+      context_.env.clock.wall_millis().value() - progress_.saved_at.value();
+  for (const RestoreProgress::Topic& topic : progress_.topics) {
+    const auto target = plan_.targets.find(topic.name);
+    if (target == plan_.targets.end() || !target->second.topic.ordered ||
+        !batch.parts.contains({topic.name, std::nullopt}) ||
+        since_ms < target->second.topic.window_ms / 2)
+      continue;
+    NARAD_CO_TRY(const TopicBackupState state,
+                 co_await read_state(context_, topic.name, "ends", false));
+    if (topic.records && records_of(state) == topic.records) continue;
+    co_return another_restore(cat(
+        "the ordered topic ", topic.name,
+        " may have the next batch already, and its deduplication window may have forgotten it. "
+        "Add --allow-repeats to let those messages run twice, or first empty the restored topics"));
+  }
+  co_return ok();
+}
+
 Task<Result<void>> Restore::send_batch(Batch& batch) {
   std::vector<decltype(batch.parts)::pointer> parts;
   parts.reserve(batch.parts.size());
   for (auto& part : batch.parts) parts.push_back(&part);
   const auto send = [&](std::size_t i) {
     const auto& [topic, partition] = parts[i]->first;
-    Request request{http::Method::post,
-                    cat("/v1/topics/", topic, "/produce:batch?restore=true",
-                        partition ? cat("&partition=", *partition) : ""),
-                    std::move(parts[i]->second.lines), "application/x-ndjson"};
-    return send_part(topic, std::move(request), parts[i]->second.messages);
+    return send_part(topic, partition, parts[i]->second.lines);
   };
-  // An interruption waits for the batch, so that none of it is repeated.
-  const auto is_interrupted = std::exchange(context_.is_interrupted, [] { return false; });
-  const Result<void> sent = co_await for_each_index(context_, parts.size(), kRequestsAtOnce, send);
-  context_.is_interrupted = is_interrupted;
-  co_return sent;
+  // An interruption waits for the batch, so that none of it is repeated, but it ends any retries.
+  Context undisturbed = context_;
+  undisturbed.is_interrupted = [] { return false; };
+  co_return co_await for_each_index(undisturbed, parts.size(), kRequestsAtOnce, send);
 }
 
-Task<Result<void>> Restore::send_part(const std::string& topic, Request request,
-                                      std::uint64_t messages) {
+Task<Result<void>> Restore::send_part(const std::string& topic,
+                                      std::optional<PartitionId> partition,
+                                      std::string_view lines) {
+  // The cluster's limit on a batch may be below ours.
+  for (std::size_t bytes_max = lines.size(); !lines.empty();) {
+    const std::size_t first = lines.find('\n');
+    const std::string_view some =
+        lines.substr(0, lines.rfind('\n', std::max(first, bytes_max - 1)) + 1);
+    const Result<void> sent = co_await send_lines(topic, partition, some);
+    if (sent) {
+      lines.remove_prefix(some.size());
+    } else if (sent.error().code() != Errc::too_large) {
+      co_return sent;
+    } else if (some.size() == first + 1) {
+      co_return sent.error().with_text(cat(sent.error().text(), "; one message needs ",
+                                           with_commas(some.size()),
+                                           " bytes, so raise http.max_batch_bytes"));
+    } else {
+      bytes_max = some.size() / 2;
+    }
+  }
+  co_return ok();
+}
+
+Task<Result<void>> Restore::send_lines(const std::string& topic,
+                                       std::optional<PartitionId> partition,
+                                       std::string_view lines) {
+  const Request request{http::Method::post,
+                        cat("/v1/topics/", topic, "/produce:batch?restore=true",
+                            partition ? cat("&partition=", *partition) : ""),
+                        std::string(lines), "application/x-ndjson"};
   const std::chrono::milliseconds window(plan_.targets.at(topic).topic.window_ms);
   bool is_in_doubt = false;
   for (Retries retries(context_);;) {
@@ -347,10 +460,12 @@ Task<Result<void>> Restore::send_part(const std::string& topic, Request request,
     const Error& error = accepted.error();
     is_in_doubt |= error.code() != Errc::busy && !error.has(reasons::kNothingChanged);
     const Nanos longer = error.has(reasons::kDeduplicationFull) ? window : Nanos(0);
-    if (!co_await retries.allow_another(error, longer))
-      co_return error.with_context("sending to topic " + topic);
+    if (co_await retries.allow_another(error, longer)) continue;
+    NARAD_CO_TRY(check_interruption(context_));
+    co_return error.with_context("sending to topic " + topic);
   }
-  if (is_in_doubt && window == Nanos(0)) report_.possibly_repeated += messages;
+  if (is_in_doubt && window == Nanos(0))
+    report_.possibly_repeated += static_cast<std::uint64_t>(std::ranges::count(lines, '\n'));
   co_return ok();
 }
 

@@ -46,6 +46,7 @@ class Restore {
   struct Batch;
 
   Task<Result<void>> check_earlier(const Definitions& cluster);
+  Task<Result<void>> check_plan_holds();
   Task<Result<void>> check_ordered_topics();
   // Returns the notes of the import.
   Task<Result<std::vector<std::string>>> import_definitions(bool dry_run);
@@ -54,8 +55,13 @@ class Restore {
   Task<Result<void>> confirm_topic(std::size_t index);
   Task<Result<void>> send_stage(const Save& save);
   void add_message(Batch& batch, const Record& record, const Restored& message) const;
+  Task<Result<void>> check_repeats_are_dropped(const Batch& batch);
   Task<Result<void>> send_batch(Batch& batch);
-  Task<Result<void>> send_part(const std::string& topic, Request request, std::uint64_t messages);
+  // Sends the lines in order, in as few requests as the cluster allows.
+  Task<Result<void>> send_part(const std::string& topic, std::optional<PartitionId> partition,
+                               std::string_view lines);
+  Task<Result<void>> send_lines(const std::string& topic, std::optional<PartitionId> partition,
+                                std::string_view lines);
   Task<Result<void>> resume_topic(std::string name);
 
   Context& context_;
@@ -66,6 +72,8 @@ class Restore {
   RestoreProgress progress_;
   RestoreReport report_;
   Names wal_obstacles_;
+  Names with_other_records_;  // ordered topics that have more than the restore has sent
+  bool may_repeat_a_batch_ = false;
 };
 
 }  // namespace narad::backup

@@ -7,6 +7,7 @@
 #include "internal/core/model/queues/queue.h"
 #include "internal/core/model/topics/ordering.h"
 #include "internal/operations/backup/offset_sets.h"
+#include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
@@ -28,7 +29,8 @@ Error exist_already(std::vector<std::string> names) {
   return refusal(cat(counted(count, "topic exists", "topics exist"), " already (", joined(names),
                      count > names.size() ? ", ..." : "",
                      "): add --append to add the messages of the backup to what is there, or "
-                     "choose other topics with --topic"));
+                     "choose other topics with --topic. If a restore without its progress file has "
+                     "left them, delete them instead"));
 }
 
 // Retention starts again at the restore, and must outlast every delay. A delay child's retention
@@ -67,19 +69,42 @@ Result<void> check_limits(const std::string& name, const Target& target, Plan& p
   return ok();
 }
 
-Result<void> check_parent(const std::string& name, const std::string& parent,
+Result<void> check_parent(const std::string& name, const TopicEntry& saved,
                           const Definitions& cluster, Plan& plan) {
+  const std::string& parent = saved.parent;
   if (parent.empty()) return ok();
   const Target& child = plan.targets.at(name);
   if (child.action != Action::create && child.topic.parent != parent) {
-    plan.notes.push_back(cat("topic ", name, " was a child of ", parent,
-                             ", and a restore links no existing topic: see narad topic attach"));
+    plan.notes.push_back(
+        cat("topic ", name, " was a child of ", parent,
+            ", and a restore links no existing topic: run narad topic attach ", parent, ' ', name,
+            saved.fanout_delay_ms > 0
+                ? cat(" --delay ", format_duration(std::chrono::milliseconds(
+                                       std::min(saved.fanout_delay_ms, kHourMs * 1'000'000))))
+                : ""));
   }
   if (child.action != Action::create || plan.targets.contains(parent) ||
       cluster.topics.contains(parent))
     return ok();
   return refusal(cat("topic ", name, " is a child of ", parent,
                      ", which does not exist: add --topic ", parent));
+}
+
+// A link to a deleted topic does not pass to a new one of its name.
+void note_dead_letter_links(const Definitions& saved, const Definitions& cluster, Plan& plan) {
+  const auto is_new = [&](const std::string& name) {
+    const auto target = plan.targets.find(name);
+    return target != plan.targets.end() && target->second.action == Action::create;
+  };
+  for (const auto& [name, topic] : saved.topics) {
+    const auto existing = cluster.topics.find(name);
+    if (!is_new(topic.dead_letter_topic) || is_new(name) || existing == cluster.topics.end() ||
+        !existing->second.dead_letter_topic.empty())
+      continue;
+    plan.notes.push_back(cat("topic ", name, " sent its dead letters to ", topic.dead_letter_topic,
+                             ", and a restore links no existing topic: run narad topic edit ", name,
+                             " --dead-letter-topic ", topic.dead_letter_topic));
+  }
 }
 
 std::string definitions_of(const Plan& plan, const Definitions& file,
@@ -100,13 +125,39 @@ std::string definitions_of(const Plan& plan, const Definitions& file,
   return cat(R"({"topics":[)", joined(topics, ",\n"), R"(],"users":[)", joined(users, ",\n"), "]}");
 }
 
+std::pair<std::uint64_t, std::uint64_t> hash_of_copy(std::string_view child,
+                                                     std::string_view place) {
+  const std::string text = cat(child, '/', place);
+  return {xxh3(as_bytes(text), 0), xxh3(as_bytes(text), 1)};
+}
+
 }  // namespace
+
+bool OwedCopies::are_possible(const Catalog& catalog) {
+  return std::ranges::any_of(catalog.definitions.topics, [](const auto& entry) {
+    return !entry.second.parent.empty() && entry.second.window_ms != 0;
+  });
+}
+
+void OwedCopies::add(const Record& record, const Catalog& catalog) {
+  if (record.place.empty()) return;
+  static const OwedCopies kNone;
+  for (const Restored& message : restored_from(record, catalog, kNone)) {
+    if (message.is_copy && catalog.definitions.topics.at(*message.topic).window_ms != 0)
+      hashes_.push_back(hash_of_copy(*message.topic, record.place));
+  }
+}
+
+bool OwedCopies::contains(std::string_view child, std::string_view place) const {
+  return !place.empty() && std::ranges::binary_search(hashes_, hash_of_copy(child, place));
+}
 
 std::string_view to_string(Action action) {
   return action == Action::create ? "create" : action == Action::append ? "append" : "leave";
 }
 
-std::vector<Restored> restored_from(const Record& record, const Catalog& catalog) {
+std::vector<Restored> restored_from(const Record& record, const Catalog& catalog,
+                                    const OwedCopies& owed) {
   std::vector<Restored> all;
   const auto found = catalog.sections.find(record.section);
   if (found == catalog.sections.end()) return all;
@@ -126,7 +177,7 @@ std::vector<Restored> restored_from(const Record& record, const Catalog& catalog
                    std::max(due, copied)});
   }
   // Such a parent settles a message only when it copies it, which it will not do again.
-  if (contains(positions.settled, record.offset) ||
+  if (contains(positions.settled, record.offset) || owed.contains(source.topic, record.copy_of) ||
       (reaches_a_child && topics.at(source.topic).fanout_only))
     return all;
   const auto changed = std::ranges::lower_bound(positions.rescheduled, record.offset);
@@ -158,7 +209,8 @@ Result<Plan> plan_restore(const Contents& file, const Definitions& cluster,
     const auto existing = cluster.topics.find(name);
     const bool is_new = existing == cluster.topics.end() || begun.topics.contains(name);
     target.topic = is_new ? saved.topics.at(name) : existing->second;
-    target.action = is_new ? Action::create : options.append ? Action::append : Action::leave;
+    const bool appends = options.append && named.contains(name);
+    target.action = is_new ? Action::create : appends ? Action::append : Action::leave;
     if (target.action == Action::leave && named.contains(name)) in_the_way.push_back(name);
     const auto tally = file.tallies.find(name);
     if (tally == file.tallies.end() || tally->second.messages == 0) continue;
@@ -168,14 +220,15 @@ Result<Plan> plan_restore(const Contents& file, const Definitions& cluster,
     }
     plan.notes.push_back(cat("topic ", name, " exists, so it does not get its ",
                              counted_with_commas(tally->second.messages, "message"),
-                             " from the backup; --append would add them"));
+                             " from the backup; --append with --topic ", name, " would add them"));
   }
   if (!in_the_way.empty()) return exist_already(std::move(in_the_way));
   for (auto& [name, target] : plan.targets) {
-    NARAD_TRY(check_parent(name, saved.topics.at(name).parent, cluster, plan));
+    NARAD_TRY(check_parent(name, saved.topics.at(name), cluster, plan));
     NARAD_TRY(fit_retention(name, target, plan));
     NARAD_TRY(check_limits(name, target, plan));
   }
+  note_dead_letter_links(saved, cluster, plan);
   for (const auto& [name, user] : saved.users) {
     if (options.patterns.empty() && (!cluster.users.contains(name) || begun.users.contains(name)))
       plan.users.insert(name);

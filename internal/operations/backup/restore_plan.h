@@ -1,9 +1,12 @@
 #pragma once
 // Decides where each record of a backup goes, and what a restore changes in a cluster. Pure.
+#include <algorithm>
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "internal/operations/backup/backup_file.h"
@@ -18,8 +21,26 @@ struct Restored {
   std::optional<PartitionId> partition = {};
   UnixMillis due{0};
 };
-// Returns none for a record that was settled and copied, or whose section was given up.
-std::vector<Restored> restored_from(const Record& record, const Catalog& catalog);
+
+// The copies that parents owe to children with a window. A parent's stored cursor lags, so a child
+// may have some of them already. Restoring both would make a key's messages go backwards.
+class OwedCopies {
+ public:
+  // Whether the file can have any.
+  static bool are_possible(const Catalog& catalog);
+  void add(const Record& record, const Catalog& catalog);
+  // Call between the last add() and the first contains().
+  void sort() { std::ranges::sort(hashes_); }
+  bool contains(std::string_view child, std::string_view place) const;
+
+ private:
+  std::deque<std::pair<std::uint64_t, std::uint64_t>> hashes_;
+};
+
+// Returns none for a record that was settled and copied, that is owed, or whose section was given
+// up.
+std::vector<Restored> restored_from(const Record& record, const Catalog& catalog,
+                                    const OwedCopies& owed);
 
 struct Tally {
   std::uint64_t messages = 0;  // including the next two
@@ -30,6 +51,7 @@ struct Tally {
 
 struct Contents {
   Catalog catalog;
+  OwedCopies owed;
   std::map<std::string, Tally, std::less<>> tallies;  // for each topic
 };
 
@@ -38,6 +60,7 @@ struct RestoreOptions {
   bool append = false;
   bool paused = false;
   std::uint32_t replication_factor = 0;  // 0: as in the file
+  bool allows_repeats = false;           // in an ordered topic, when a restore is continued
 };
 
 enum class Action : std::uint8_t { create, append, leave };

@@ -22,14 +22,16 @@ class RestorePlan : public testing::Test {
         R"({"name":"later","parent":"a","fanout_delay_ms":7200000,"retention_ms":3600000},)"
         R"({"name":"dead"},{"name":"other"})",
         R"({"username":"old"},{"username":"new"})");
-    file.catalog.sections[1] = {
-        {"a", PartitionId(0)},
-        {{Offset(4), Offset(7)}, {Offset(8)}, {UnixMillis(5)}, {{"later", "e", Offset(2), Offset(6)}}}};
+    file.catalog.sections[1] = {{"a", PartitionId(0)},
+                                {{Offset(4), Offset(7)},
+                                 {Offset(8)},
+                                 {UnixMillis(5)},
+                                 {{"later", "e", Offset(2), Offset(6)}}}};
   }
   std::vector<std::string> places_of(std::uint64_t offset, bool returned = false) {
     std::vector<std::string> places;
     const Record record{1, Offset(offset), UnixMillis(1), UnixMillis(9), returned, {}};
-    for (const Restored& message : restored_from(record, file.catalog))
+    for (const Restored& message : restored_from(record, file.catalog, file.owed))
       places.push_back(cat(*message.topic, '@', message.due));
     return places;
   }
@@ -61,7 +63,8 @@ TEST_F(RestorePlan, ExistingDefinitions_AreNeverImported) {
   EXPECT_THAT(refusal_of(cluster, {}), HasSubstr("1 topic exists already (dead)"));
   const Plan plan = plan_restore(file, cluster, {{}, true, false, 1}, {}).value();
   const Definitions imported = parse_export(plan.definitions).value();
-  EXPECT_THAT(imported.topics, ElementsAre(testing::Key("a"), testing::Key("later"), testing::Key("other")));
+  EXPECT_THAT(imported.topics,
+              ElementsAre(testing::Key("a"), testing::Key("later"), testing::Key("other")));
   EXPECT_THAT(imported.users, ElementsAre(testing::Key("new")));
   EXPECT_THAT(imported.topics.at("a").json,
               testing::AllOf(HasSubstr(R"("paused":true,"replication_factor":1)"),
@@ -77,9 +80,28 @@ TEST_F(RestorePlan, LinkedTopicThatExists_IsLeftAloneWithoutAppend) {
   EXPECT_TRUE(plan.users.empty());
 }
 
+TEST_F(RestorePlan, Append_ReachesOnlyTheNamedTopics) {
+  const Definitions cluster = defined(R"({"name":"a"},{"name":"dead"})");
+  const Plan plan = plan_restore(file, cluster, {{"a"}, true}, {}).value();
+  EXPECT_EQ(plan.targets.at("a").action, Action::append);
+  EXPECT_EQ(plan.targets.at("dead").action, Action::leave);
+  EXPECT_EQ(plan.targets.at("later").action, Action::create);
+}
+
+TEST_F(RestorePlan, LinksOfTopicsThatExist_AreLeftToTheOperator) {
+  const auto notes = [&](std::string_view existing, const char* named) {
+    return plan_restore(file, defined(existing), {{named}}, {}).value().notes;
+  };
+  EXPECT_THAT(notes(R"({"name":"a"})", "dead"),
+              ElementsAre(HasSubstr("edit a --dead-letter-topic dead")));
+  EXPECT_THAT(notes(R"({"name":"later"})", "a"),
+              ElementsAre(HasSubstr("attach a later --delay 2h")));
+}
+
 TEST_F(RestorePlan, DelayBeyondTheRetention_RaisesItOnlyInANewTopic) {
   file.tallies["later"] = {1, 1, 1, 7'000'000, 7'000'000};
-  EXPECT_EQ(plan_restore(file, {}, {}, {}).value().targets.at("later").topic.retention_ms, 10'800'000);
+  EXPECT_EQ(plan_restore(file, {}, {}, {}).value().targets.at("later").topic.retention_ms,
+            10'800'000);
   EXPECT_THAT(refusal_of(defined(R"({"name":"later","retention_ms":3600000})"), {{}, true}),
               HasSubstr("raise the retention"));
 }

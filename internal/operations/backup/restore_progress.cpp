@@ -10,6 +10,7 @@ constexpr std::array kStages{Stage::definitions, Stage::messages, Stage::copies,
 void describe_progress_topic(RestoreProgress::Topic& topic, json::Table& t) {
   t("name", topic.name);
   t.hex("id", topic.id);
+  t.optional("records", topic.records);
 }
 
 void describe_progress(RestoreProgress& progress, json::Table& t) {
@@ -25,6 +26,7 @@ void describe_progress(RestoreProgress& progress, json::Table& t) {
   t.objects("topics", progress.topics, describe_progress_topic);
   t("records", progress.records);
   t("sent", progress.sent);
+  t("saved_at_ms", progress.saved_at);
 }
 
 }  // namespace

@@ -2,6 +2,7 @@
 // How far a restore has come, so that the same command can continue it. Pure.
 #include <array>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -19,14 +20,17 @@ struct RestoreProgress {
   struct Topic {
     std::string name;
     Incarnation id{0};
+    // Of an ordered topic, if known: how many offsets it has used, unless others write to it.
+    std::optional<std::uint64_t> records = {};
   };
   std::string sha256, options;  // of the backup, and of the command
   std::uint64_t id = 0;         // random; part of each deduplication id
   std::vector<std::string> new_topics, new_users;
   Stage stage = Stage::definitions;
-  std::vector<Topic> topics;  // that get messages; known after the first stage
+  std::vector<Topic> topics;  // that get messages; known after the first stage; by name
   std::uint64_t records = 0;  // of the file, that this stage has finished
   std::uint64_t sent = 0;     // messages, in all stages
+  UnixMillis saved_at{0};
 };
 
 std::string encode_progress(const RestoreProgress& progress);

@@ -60,11 +60,12 @@ void TopicRounds::take_positions(TopicBackupState state) {
 }
 
 bool TopicRounds::take_ends(const TopicBackupState& state) {
+  const bool is_replaced = id != Incarnation(0) && id != state.id;
   follow(state);
   const bool has_same_links = state.links == links_;
   for (std::size_t p = 0; p < state.partitions.size(); ++p)
     partitions[p].end = has_same_links ? state.partitions[p].end : Offset(0);
-  return has_same_links;
+  return has_same_links && !is_replaced;
 }
 
 }  // namespace narad::backup

@@ -27,7 +27,8 @@ class TopicRounds {
   // A round calls these two in this order. It leaves out the first for a topic that is new, in
   // which nothing then counts as settled. If the topic was created anew, they forget the old one.
   void take_positions(TopicBackupState state);
-  // Returns false if the topic's children have changed, so that it needs another round.
+  // Returns false if the topic was replaced or its children have changed, so that it needs another
+  // round.
   bool take_ends(const TopicBackupState& state);
 
   Incarnation id{0};

@@ -82,7 +82,7 @@ TEST(BackupRounds, TopicThatIsCreatedAnew_HasNothingSettled) {
   topic.take_positions(state_with(bounds({0, 8})));
   TopicBackupState other = state_with({});
   other.id = Incarnation(2);
-  EXPECT_TRUE(topic.take_ends(other));
+  EXPECT_FALSE(topic.take_ends(other)) << "the jobs of the old topic may have moved";
   EXPECT_EQ(topic.partitions[0].wanted(), bounds({0, 10}));
   EXPECT_TRUE(topic.was_recreated);
 }

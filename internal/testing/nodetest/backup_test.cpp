@@ -40,6 +40,8 @@ class LiveBackup : public Stragglers {
       is_held_ = true;
       co_await sleep_for(machine_.env(), 10ms);
     }
+    if (request.body.size() > batch_bytes_max && request.target.find(":batch") != std::string::npos)
+      co_return Error(Errc::too_large, "too large");
     NARAD_CO_TRY(client::Answer answer,
                  co_await machine_.component<Operator>().client.call(
                      request.method, request.target, request.body, request.content_type));
@@ -120,6 +122,7 @@ class LiveBackup : public Stragglers {
   }
 
   std::string file;
+  std::size_t batch_bytes_max = SIZE_MAX;
   std::optional<backup::RestoreProgress> stored;
 
  private:
@@ -228,6 +231,129 @@ TEST_F(LiveBackup, TopicThatIsDeletedMeanwhile_IsNamedAndNoLinkToItStays) {
   EXPECT_EQ(restore().value().messages, 1U);
 }
 
+TEST_F(LiveBackup, JobWhoseTopicIsDeletedAfterItMoved_IsFoundByAnotherRound) {
+  begin_backups();
+  const Topic next = create("next");
+  produce(1);
+  before("/records", [&] {
+    hand_on(parent, next);
+    ASSERT_TRUE(c.on(1, c.broker(1).delete_topic("orders")));
+    c.sim.run_for(1s);
+  });
+  EXPECT_EQ(back_up().rounds, 2);
+  remove({"next"});
+  ASSERT_TRUE(restore());
+  EXPECT_THAT(backlog_of("next"), ElementsAre(0));
+}
+
+TEST_F(LiveBackup, CopiesThatAnOrderedChildGetsMeanwhile_AreRestoredOnceAndInOrder) {
+  begin_backups();
+  remove({"orders"});
+  const Topic source = create("a", R"("partitions":1,"ordered":true)");
+  create("b", R"("partitions":1,"ordered":true,"parent":"a")");
+  int sent = 0;
+  MessageIdSource ids(3, 4);
+  const auto send = [&] {
+    Message message = *message_for(source, PartitionId(0), cat(++sent));
+    message.key = "k";
+    message.id = ids.next(UnixMillis(1));
+    ASSERT_TRUE(c.on(3, c.broker(3).send({std::make_shared<const Message>(std::move(message))})));
+    c.sim.run_for(3s);
+  };
+  send();
+  before("b/ends", send);
+  before("a/ends", send);
+  ASSERT_TRUE(back_up().is_finished);
+  remove({"b", "a"});
+  ASSERT_TRUE(restore());
+  EXPECT_THAT(backlog_of("b"), ElementsAre(1, 2, 3));
+}
+
+TEST_F(LiveBackup, OriginThatARedriveDoesNotTrust_IsNotTrustedAfterARestore) {
+  begin_backups();
+  create("dead");
+  const auto send = [&](int value) {
+    ASSERT_TRUE(call(
+        http::Method::post, "/v1/topics/dead/produce:batch",
+        cat(R"({"value":)", value, R"(,"dead_letter":{"topic":"source","reason":"rejected"}})"),
+        "application/x-ndjson"));
+  };
+  send(1);
+  create("source");
+  send(2);
+  ASSERT_TRUE(back_up().is_finished);
+  remove({"orders", "dead", "source"});
+  ASSERT_TRUE(restore());
+  std::vector<Incarnation> origins;
+  for (const auto& [partition, found] : peek(topic("dead"), {.from = {}, .limit = 10}).messages)
+    origins.push_back(decode_attributes(found.record.attributes).origins.at(0).incarnation);
+  EXPECT_THAT(origins, ElementsAre(Incarnation(0), topic("source").incarnation));
+}
+
+TEST_F(LiveBackup, TopicThatIsCreatedAfterThePlan_IsNotChanged) {
+  begin_backups();
+  ASSERT_TRUE(back_up().is_finished);
+  // The plan is made, rehearsed, and made again. Then the definitions are imported.
+  for (const bool is_late : {false, true}) {
+    remove({"orders"});
+    stored.reset();
+    before("dry_run", [] {});
+    if (is_late) before("/export", [] {});
+    before(is_late ? "/import" : "/export", [&] {
+      metastore::TopicSpec spec;
+      spec.name = "orders";
+      spec.partitions = 1;
+      spec.visibility_timeout_ms = 77'000;
+      ASSERT_TRUE(c.on(1, c.broker(1).create_topic(std::move(spec))));
+    });
+    EXPECT_THAT(restore().error().text(), HasSubstr(is_late ? "is not paused" : "exists already"));
+    EXPECT_EQ(topic("orders").visibility_timeout_ms, 77'000);
+  }
+}
+
+TEST_F(LiveBackup, DeletedDeadLetterTopic_IsNoted) {
+  begin_backups();
+  create("dead");
+  create("jobs", R"("max_deliveries":3,"dead_letter_topic":"dead")");
+  remove({"dead"});
+  EXPECT_THAT(back_up().notes, ElementsAre(HasSubstr("edit jobs --dead-letter-topic dead")));
+}
+
+TEST_F(LiveBackup, BatchAboveTheClustersLimit_IsSplit) {
+  begin_backups();
+  produce(5);
+  ASSERT_TRUE(back_up().is_finished);
+  remove({"orders"});
+  batch_bytes_max = 1;
+  EXPECT_THAT(restore().error().text(), HasSubstr("raise http.max_batch_bytes"));
+  batch_bytes_max = file.find('\n', file.find("\"message\"")) - file.find("\"message\"") + 100;
+  ASSERT_TRUE(restore());
+  EXPECT_THAT(backlog_of("orders"), ElementsAre(0, 1, 2, 3, 4));
+}
+
+TEST_F(LiveBackup, ContinuationAfterTheWindow_RepeatsNoOrderedBatchUnasked) {
+  begin_backups();
+  remove({"orders"});
+  create("fifo", R"("partitions":1,"ordered":true)");
+  ASSERT_TRUE(call(http::Method::post, "/v1/topics/fifo/produce?key=k", "1"));
+  ASSERT_TRUE(back_up().is_finished);
+  remove({"fifo"});
+  ASSERT_FALSE(restore({}, 3));  // after the batch
+  c.sim.run_for(6min);
+  EXPECT_THAT(restore().error().text(), HasSubstr("--allow-repeats"));
+  EXPECT_THAT(backlog_of("fifo"), ElementsAre(1));
+  EXPECT_THAT(restore({.patterns = {}, .allows_repeats = true}).value().notes,
+              ElementsAre(HasSubstr("has got other messages")));
+
+  remove({"fifo"});
+  batch_bytes_max = 1;
+  ASSERT_FALSE(restore());  // before it
+  batch_bytes_max = SIZE_MAX;
+  c.sim.run_for(6min);
+  EXPECT_THAT(restore().value().notes, ElementsAre());
+  EXPECT_THAT(backlog_of("fifo"), ElementsAre(1));
+}
+
 TEST_F(LiveBackup, CopiesThatChildrenLack_GoOnlyToThemWithTheirDelay) {
   begin_backups();
   create_child("now");
@@ -240,6 +366,8 @@ TEST_F(LiveBackup, CopiesThatChildrenLack_GoOnlyToThemWithTheirDelay) {
   remove({"now", "later", "orders"});
   ASSERT_TRUE(restore());
   c.sim.run_for(4min);
+  EXPECT_THAT(call(http::Method::get, "/v1/topics/orders/children").value(),
+              ::testing::Not(::testing::ContainsRegex(R"("lag_messages":[1-9])")));
   EXPECT_TRUE(take(topic("later")).empty());
   c.sim.run_for(90s);
   EXPECT_EQ(take(topic("later")).size(), 4U);

@@ -48,6 +48,7 @@ struct TopicBackupState {
   std::vector<ChildPosition> links;    // without offsets
   std::vector<std::string> obstacles;  // why messages may be outside the partitions
   std::vector<PartitionBackupState> partitions;
+  std::string lost_dead_letter_topic = {};  // it was deleted, so an export omits the link
 };
 
 struct BackupRecordsRequest {

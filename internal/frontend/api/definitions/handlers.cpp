@@ -33,12 +33,14 @@ http::Response import_response(const ImportReport& report, bool dry_run) {
 }
 
 Task<Result<ImportReport>> rehearse_import(Context& context, security::Caller caller,
-                                           const Definitions& wanted, bool dry_run) {
+                                           const Definitions& wanted, bool dry_run,
+                                           bool only_paused) {
   auto start = std::make_shared<metastore::State>(*context.broker.view());
   // The first tiered topic registers the node's store.
   if (start->store_id == 0 && context.options.has_store) start->store_id = 1;
   Rehearsal rehearsal(context.env, std::move(start));
   Importer importer(context, std::move(caller), &rehearsal);
+  importer.change_only_paused(only_paused);
   if (dry_run) importer.count_expiring(Deadline::after(context.env, kImportTimeMax));
   NARAD_CO_TRY(co_await importer.run(wanted, std::nullopt));
   co_return importer.report();
@@ -76,6 +78,8 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
   };
   const Result<bool> dry_run = parse_switch(http::Query(request.query()), "dry_run");
   if (!dry_run) co_return refused(dry_run.error());
+  const Result<bool> only_paused = parse_switch(http::Query(request.query()), "only_paused");
+  if (!only_paused) co_return refused(only_paused.error());
   call.target = dry_run.value() ? "definitions (dry run)" : "definitions";
   auto job = [text = std::move(request.body)] { return decode_definitions(text); };
   Result<Definitions> wanted = co_await blocking(context.env, "read definitions", std::move(job));
@@ -83,12 +87,13 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
   if (auto current = co_await context.broker.catch_up(); !current)
     co_return fail(context.env.log, "import", current.error());
   co_await drop_unusable_attributes(context, wanted.value());
-  const Result<ImportReport> rehearsed =
-      co_await rehearse_import(context, call.caller, wanted.value(), dry_run.value());
+  const Result<ImportReport> rehearsed = co_await rehearse_import(
+      context, call.caller, wanted.value(), dry_run.value(), only_paused.value());
   if (!rehearsed) co_return refused(rehearsed.error());
   if (dry_run.value()) co_return import_response(rehearsed.value(), true);
 
   Importer importer(context, call.caller, nullptr);
+  importer.change_only_paused(only_paused.value());
   importer.count_expiring(std::nullopt);
   const Result<void> done =
       co_await importer.run(wanted.value(), Deadline::after(context.env, kImportTimeMax));

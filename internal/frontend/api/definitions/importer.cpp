@@ -142,7 +142,11 @@ Task<Result<void>> Importer::run(const Definitions& wanted, std::optional<Deadli
       if (++entries % kEntriesPerTurn == 0) co_await yield(context_.env);
       // The notes are written by the request that completes the import, so each appears once.
       if (step != &Importer::write_notes && is_late()) co_return ok();
-      const Result<void> done = co_await (this->*step)(*topic);
+      Result<void> done = ok();
+      if (const auto row = changes_only_paused_ ? view()->topics.get(topic->name) : nullptr;
+          row && !row->topic.paused)
+        done = Error(Errc::conflict, "it exists, and is not paused");
+      if (done) done = co_await (this->*step)(*topic);
       if (!done) co_return done.error().with_context(cat(topic->where, ": topic ", topic->name));
     }
   }

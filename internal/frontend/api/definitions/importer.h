@@ -35,6 +35,8 @@ class Importer {
     counts_expiring_ = true;
     count_until_ = until;
   }
+  // Makes run() fail at a topic that exists and is not paused.
+  void change_only_paused(bool only) { changes_only_paused_ = only; }
   const ImportReport& report() const { return report_; }
 
  private:
@@ -66,6 +68,7 @@ class Importer {
   const security::Caller caller_;
   metastore::Proposer* const rehearsal_;
   bool counts_expiring_ = false;
+  bool changes_only_paused_ = false;
   std::optional<Deadline> count_until_;
   ImportReport report_;
 };

@@ -190,13 +190,13 @@ Result<Destination> find_batch_destination(Context& context, const http::Request
   const bool takes_back = std::ranges::any_of(records, &BatchRecord::returned);
   NARAD_TRY(Destination to,
             find_destination(context, std::string(request.match.param("topic")), takes_back));
-  const bool manages =
-      (head.restore || takes_back) && security::may_manage(call_of(request).caller, &to.row->topic);
-  if (takes_back && !manages)
-    return Error(Errc::forbidden, "only an admin or the topic's owner may set returned");
+  const security::Caller& caller = call_of(request).caller;
+  // The topic's owner could otherwise keep messages from a child that is not theirs.
+  if (takes_back && !security::is_admin(caller))
+    return Error(Errc::forbidden, "only an admin may set returned");
   if (takes_back && !std::ranges::all_of(records, &BatchRecord::returned))
     return bad_input("either all messages of a batch have returned, or none: send two batches");
-  to.restores = head.restore && manages;
+  to.restores = head.restore && security::may_manage(caller, &to.row->topic);
   return to;
 }
 

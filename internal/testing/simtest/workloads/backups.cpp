@@ -147,7 +147,11 @@ Task<bool> Family::restore_backup(Backup& run) {
     const bool has_shrunk =
         std::ranges::count(cluster_.plan.faults, "leave", &sim::Fault::kind) > 0;
     if (has_shrunk && error.text().find("replication_factor") != std::string::npos) co_return false;
-    const bool is_repeated = backup::is_temporary(error) || error.code() == Errc::cancelled;
+    // A node whose clock is a year behind refuses the due times, until it is corrected.
+    const bool is_repeated =
+        backup::is_temporary(error) || error.code() == Errc::cancelled ||
+        (std::ranges::count(cluster_.plan.faults, "wrong_clock", &sim::Fault::kind) > 0 &&
+         error.text().find("delay") != std::string::npos);
     if (!is_repeated || !co_await patience.again())
       co_await client_.give_up("no progress: a restore fails: " + error.text());
   }
