@@ -17,6 +17,11 @@ bool PaddingBudget::take(std::uint64_t bytes) {
   return false;
 }
 
+std::uint64_t PaddingBudget::quiet_size(std::uint64_t bytes) const {
+  if (!pads_quiet_files_) return bytes;
+  return (bytes + kPaddingBlockBytes - 1) / kPaddingBlockBytes * kPaddingBlockBytes;
+}
+
 bool Padding::is_busy_after(Write write) {
   const PaddingRules& rules = budget_->rules_;
   const Nanos now = budget_->clock_.mono();
@@ -36,16 +41,20 @@ void Padding::follow(File& file, Write write, std::uint64_t file_bytes_max) {
   const std::uint64_t from = write.at + write.bytes;
   if (from < end_) return;
   forget();
-  if (!busy || from >= file_bytes_max) return;
   const PaddingRules& rules = budget_->rules_;
+  if (write.bytes > rules.small_write_bytes || from >= file_bytes_max) return;
   const std::uint64_t step = std::clamp(2 * last_step_, rules.step_bytes_min, rules.step_bytes_max);
-  const std::uint64_t bytes = std::min(step, file_bytes_max - from);
-  if (!budget_->take(bytes)) return;
-  held_ = bytes;
+  std::uint64_t bytes = std::min(step, file_bytes_max - from);
+  if (busy && budget_->take(bytes)) {
+    held_ = bytes;
+  } else {
+    bytes = when_ == When::always ? std::min(budget_->quiet_size(from), file_bytes_max) - from : 0;
+  }
+  if (bytes == 0) return;
   const Result<DiskSpace> space = fs_.space(directory_);
   if (!space || space.value().available < space.value().total / 100 * kFreePercentMin + bytes)
     return forget();
-  last_step_ = step;
+  if (takes_space()) last_step_ = step;
   end_ = from + bytes;
   // A later write into zeros that are missing only extends the file.
   (void)write_all(file, Bytes(static_cast<std::size_t>(bytes)), from);

@@ -12,6 +12,9 @@
 
 namespace narad {
 
+// A file takes whole blocks, so zeros up to the end of its last one take no space.
+inline constexpr std::uint64_t kPaddingBlockBytes = 4096;
+
 struct PaddingRules {
   std::uint64_t total_bytes = 256U << 20U;  // of all files together; 0: none is padded
   // A file is busy after this many small writes within a minute.
@@ -30,6 +33,10 @@ class PaddingBudget {
 
   // No file is padded before this call.
   void enable() { enabled_ = true; }
+  // Nor is a quiet one before this call.
+  void enable_for_quiet_files() { pads_quiet_files_ = rules_.total_bytes > 0; }
+  // Returns the size to which a quiet file with that much content is padded.
+  std::uint64_t quiet_size(std::uint64_t bytes) const;
   std::uint64_t used() const { return used_; }
 
  private:
@@ -39,15 +46,19 @@ class PaddingBudget {
   const Clock& clock_;
   const PaddingRules rules_;
   std::atomic<bool> enabled_ = false;
+  std::atomic<bool> pads_quiet_files_ = false;
   std::atomic<std::uint64_t> used_ = 0;
 };
 
 // The zeros of one file. Use it from one job at a time.
 class Padding {
  public:
+  // With `always`, a file that is not busy is padded to the end of its block.
+  enum class When : std::uint8_t { busy, always };
   // The file is in `directory`. Without a budget, it is never padded.
-  Padding(FileSystem& fs, std::string directory, std::shared_ptr<PaddingBudget> budget)
-      : fs_(fs), directory_(std::move(directory)), budget_(std::move(budget)) {}
+  Padding(FileSystem& fs, std::string directory, std::shared_ptr<PaddingBudget> budget,
+          When when = When::busy)
+      : fs_(fs), directory_(std::move(directory)), budget_(std::move(budget)), when_(when) {}
   ~Padding() { forget(); }
   Padding(const Padding&) = delete;
 
@@ -55,11 +66,14 @@ class Padding {
     std::uint64_t at = 0;
     std::uint64_t bytes = 0;
   };
-  // Call between a write at the end of the content and its sync. If the write has used up the zeros
-  // of a busy file, this writes more, but none beyond `file_bytes_max`. A failure is ignored.
+  // Call between a write at the end of the content and its sync. If a small write has used up the
+  // zeros, this writes more, but none beyond `file_bytes_max`. A failure is ignored.
   void follow(File& file, Write write, std::uint64_t file_bytes_max = UINT64_MAX);
   // Returns where the zeros end at the latest, or 0 if there are none.
   std::uint64_t end() const { return end_; }
+  // Whether removing the zeros would free space.
+  bool takes_space() const { return held_ > 0; }
+  bool pads_quiet_files() const { return budget_ && budget_->pads_quiet_files_; }
   // Call once the file has been truncated or replaced.
   void forget();
 
@@ -70,6 +84,7 @@ class Padding {
   FileSystem& fs_;
   const std::string directory_;
   const std::shared_ptr<PaddingBudget> budget_;
+  const When when_;
   std::uint64_t end_ = 0;
   std::uint64_t held_ = 0;  // of the budget
   std::uint64_t last_step_ = 0;

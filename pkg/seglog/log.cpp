@@ -75,7 +75,7 @@ SegmentedLog::SegmentedLog(FileSystem& fs, OpenOptions options)
       knobs_(options.knobs),
       replicated_(options.replicated),
       sealed_(std::make_shared<const std::vector<SegmentInfo>>()),
-      padding_(fs, directory_, std::move(options.padding)) {}
+      padding_(fs, directory_, std::move(options.padding), Padding::When::always) {}
 
 SegmentedLog::~SegmentedLog() = default;
 
@@ -243,8 +243,9 @@ Result<void> SegmentedLog::write_frames(ByteView frames) {
   // long as zeros remain to tell recovery so.
   const std::uint64_t end = active_.bytes + frames.size();
   const bool grew = end > padding_.end();
-  must_store_time_ = !grew && (end == padding_.end() ||
-                               std::abs(wall_of(clock_).minus(stored_time_)) >= kPaddedTimeLagMs);
+  const std::int64_t lag_ms = padding_.pads_quiet_files() ? kPaddedTimeLagMs : kFormerTimeLagMs;
+  must_store_time_ =
+      !grew && (end == padding_.end() || std::abs(wall_of(clock_).minus(stored_time_)) >= lag_ms);
   if (grew || must_store_time_) stored_time_ = earliest;
   padding_.follow(*file_, {active_.bytes, frames.size()}, knobs_.segment_bytes);
   if (staged_) staged_->write_took = mono_of(clock_) - began;

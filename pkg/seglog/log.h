@@ -7,7 +7,7 @@
 // the block digests of a sealed segment; and `<base>.cut`, bytes that recovery truncated (see
 // names.h). Other files are left alone.
 //
-// While the log is open, a busy active segment ends in zeros (pkg/env/padding.h). They are not part
+// While the log is open, the active segment may end in zeros (pkg/env/padding.h). They are not part
 // of any view. Sealing, closing and recovery remove them.
 //
 // After a crash, every record of a published commit is intact at its offset. The records of a
@@ -142,6 +142,9 @@ class SegmentedLog {
     std::string directory;  // must exist
     Knobs knobs;
     bool create_if_missing = false;
+    // This process has synced all of the files, and has not opened the log since. If they end at
+    // the stored high watermark, the log needs no recovery although it is not marked as clean.
+    bool is_just_stored = false;
     LogId fresh_id{0};  // random; becomes the log id if the log is created
     // Records below this offset are known to have been committed, for example because consumers
     // acked them. Missing ones are reported as lost, and their offsets are never reused.
@@ -222,6 +225,7 @@ class SegmentedLog {
   bool hwm_persisted() const { return hwm_on_disk_ == hwm_to_store(); }
 
   bool is_padded() const { return padding_.end() > 0; }
+  bool padding_takes_space() const { return padding_.takes_space(); }
   // Durably removes the zeros of the active segment. A failure latches the log.
   // REQUIRES: nothing staged.
   void remove_padding();

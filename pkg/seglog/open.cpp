@@ -364,7 +364,7 @@ class SegmentedLog::Opener {
   // After a clean close the files are fully synced, so checking frame headers is enough. Returns
   // false if there is no clean mark or the scan contradicts it.
   Result<bool> recover_clean() {
-    if (!hwm_ || !hwm_->clean) return false;
+    if (!hwm_ || !(hwm_->clean || options_.is_just_stored)) return false;
     if (options_.replicated && log_->committed_ != persisted_) return false;
     NARAD_TRY(RecoveryPlan plan, scan_active(*log_->file_, persisted_));
     if (plan.damaged || plan.hwm != persisted_ || plan.keep_bytes == 0 ||
@@ -373,11 +373,11 @@ class SegmentedLog::Opener {
     end_ = plan.end;
     adopt(plan);
     activate(segments_.back(), plan);
-    log_->clean_on_disk_ = true;
+    log_->clean_on_disk_ = log_->open_report_.clean = hwm_->clean;
     log_->hwm_on_disk_ = {log_->hwm_, log_->hwm_};
-    log_->open_report_.clean = true;
-    // Otherwise a new replica would read its whole first segment to seal it.
-    if (options_.replicated && plan.hwm == log_->active_.base) {
+    log_->open_report_.created = options_.is_just_stored && options_.create_if_missing;
+    // Otherwise a new log would read its whole first segment to seal it.
+    if ((options_.replicated || options_.is_just_stored) && plan.hwm == log_->active_.base) {
       NARAD_TRY(log_->adopt_digests(plan.hwm, BlockDigester(log_->id_)));
     }
     return true;

@@ -31,6 +31,7 @@ class PaddedLog : public ::testing::Test {
     log.reset();
     if (!budget) budget = std::make_shared<PaddingBudget>(clock, rules);
     if (enabled) budget->enable();
+    if (pads_quiet_files) budget->enable_for_quiet_files();
     SegmentedLog::OpenOptions how = testing::options(knobs);
     how.clock = &clock;
     how.padding = budget;
@@ -74,6 +75,7 @@ class PaddedLog : public ::testing::Test {
   PaddingRules rules;
   Knobs knobs;
   bool enabled = true;
+  bool pads_quiet_files = false;
   bool replicated = false;
   std::int64_t commit_clock_error_ms = 0;
   std::shared_ptr<PaddingBudget> budget;
@@ -102,6 +104,42 @@ TEST_F(PaddedLog, RareOrLargeWrites_AreNotPadded) {
   EXPECT_EQ(zeros(), 0U);
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(try_append(33U << 10U));
   EXPECT_EQ(zeros(), 0U);
+}
+
+TEST_F(PaddedLog, QuietLog_IsPaddedToItsBlockUntilItIsClosed) {
+  pads_quiet_files = true;
+  open();
+  append(1);
+  EXPECT_EQ(fs->seen_size(first), kPaddingBlockBytes);
+  EXPECT_FALSE(log->padding_takes_space());
+  fs->faults.journal_latency = 1ms;
+  append(4, 12s);
+  EXPECT_EQ(fs->take_latency(), 0ms);
+  ASSERT_TRUE(try_append(kPaddingBlockBytes));
+  EXPECT_EQ(fs->seen_size(first), 2 * kPaddingBlockBytes);
+  EXPECT_EQ(budget->used(), 0U);
+  ASSERT_TRUE(log->close());
+  EXPECT_EQ(zeros(), 0U);
+}
+
+TEST_F(PaddedLog, PowerCutInAQuietLog_TheSegmentIsNoOlderThanItsLastWrite) {
+  pads_quiet_files = true;
+  std::uint64_t seed = 0;
+  for (const Nanos length : {30s, 59s, 61s, 100s, 200s, 400s}) {
+    use_disk(testing::new_disk(++seed));
+    records.clear();
+    commit_clock_error_ms = -3'600'000;
+    open();
+    append(6, length / 5);
+    const UnixMillis written = clock.wall_millis();
+    crash();
+    clock.now += 10min;
+    open();
+    testing::expect_content(*fs, *log, records);
+    EXPECT_EQ(log->open_report().cut_bytes, 0U);
+    EXPECT_GE(first_segments_time(), written) << length.count();
+    EXPECT_LE(first_segments_time(), written.plus(kPaddedTimeLagMs));
+  }
 }
 
 TEST_F(PaddedLog, Overwrites_DoNotWaitForTheJournal) {
@@ -254,6 +292,7 @@ TEST_F(PaddedLog, PowerCutAfterOverwrites_TheSegmentIsNoOlderThanItsLastWrite) {
 TEST_F(PaddedLog, PowerCutAtAnyCall_KeepsEveryCommitAndSealsNoZeros) {
   rules = {.busy_writes = 2, .step_bytes_min = 300, .step_bytes_max = 1200};
   knobs = testing::small();
+  pads_quiet_files = true;
   bool was_cut = true;
   for (std::uint64_t call = 1; was_cut; ++call) {
     use_disk(testing::new_disk(call));

@@ -84,7 +84,8 @@ TEST_F(Honest, LastRecordDamagedAfterItWasAcked_IsALossAndItsOffsetStaysTaken) {
   }
   broker.kill9();
   std::string bytes = read_text(segment());
-  bytes[bytes.size() - 2] = static_cast<char>(bytes[bytes.size() - 2] ^ 1);
+  char& last = bytes[bytes.find_last_not_of('\0') - 1];
+  last = static_cast<char>(last ^ 1);
   write_text(segment(), bytes);
 
   Ran checked = fsck();

@@ -62,6 +62,7 @@ inline constexpr std::uint64_t kSpareTurnsFeatureLevel = 14;
 inline constexpr std::uint64_t kDiscardFeatureLevel = 14;
 inline constexpr std::uint64_t kProtectionFeatureLevel = 14;
 inline constexpr std::uint64_t kBackupFeatureLevel = 14;
+inline constexpr std::uint64_t kQuietPaddingFeatureLevel = 14;
 inline constexpr std::uint64_t kSupportedFeatureLevel = 14;  // by this binary
 inline constexpr std::size_t kVersionBytesMax = 64;
 inline constexpr std::size_t kZoneBytesMax = 64;

@@ -252,6 +252,8 @@ Result<StoredBacklog> read_stored_backlog(FileSystem& fs, const std::string& dir
   const delivery::StoredStateQuery query{
       row.incarnation.value(), std::min(marks.settled_below, oldest), how.now, how.setback};
   NARAD_TRY(const delivery::StoredState state, delivery::read_stored_state(fs, directory, query));
+  // The `hwm` file may lag behind the acks.
+  if (!stored.complete) end = std::max(end, state.reach());
   stored.figures = count_unacked(state.positions, {oldest, end});
   count_states(state, how, end, stored);
   if (!is_clean && stored.figures.backlog > 0) stored.is_approximate = true;

@@ -166,6 +166,7 @@ Result<void> ConsumerCopyWriter::store_acks(const delivery::ConsumerPositions& p
   // What was read may be only in the page cache, after a failed write or in a journal.
   NARAD_TRY(const bool journal, exists(fs_, join_path(directory_, delivery::kJournalFileName)));
   const bool durable = !std::exchange(acks_, std::move(opened.files)) && !journal;
+  acks_->pad_with(padding_);
   if (durable && opened.positions == positions && opened.report.unreadable.empty()) return ok();
   NARAD_TRY(acks_->snapshot(positions));
   // Only a later ack would replace a damaged journal. Proof: the snapshot has all that it can tell.

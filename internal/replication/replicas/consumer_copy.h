@@ -68,10 +68,17 @@ Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
 // object once anything else has written to the consumer state.
 class ConsumerCopyWriter {
  public:
-  ConsumerCopyWriter(FileSystem& fs, std::string directory, Incarnation incarnation)
-      : fs_(fs), directory_(std::move(directory)), incarnation_(incarnation) {}
+  // Without a budget, the journal is not padded.
+  ConsumerCopyWriter(FileSystem& fs, std::string directory, Incarnation incarnation,
+                     std::shared_ptr<PaddingBudget> padding = nullptr)
+      : fs_(fs),
+        directory_(std::move(directory)),
+        incarnation_(incarnation),
+        padding_(std::move(padding)) {}
 
   Result<void> store(std::string_view bytes, UnixMillis now);
+  // See ConsumerFiles::stored_end().
+  Offset stored_end() const { return acks_ ? acks_->stored_end() : Offset(0); }
 
  private:
   Result<void> store_acks(const delivery::ConsumerPositions& positions);
@@ -81,6 +88,7 @@ class ConsumerCopyWriter {
   FileSystem& fs_;
   const std::string directory_;
   const Incarnation incarnation_;
+  const std::shared_ptr<PaddingBudget> padding_;
   std::unique_ptr<delivery::ConsumerFiles> acks_;
   std::optional<ConsumerCopy> last_;  // what is stored, if that is known and small
 };

@@ -20,6 +20,7 @@ namespace narad::replication {
 namespace {
 
 constexpr Nanos kConsumerStoreDelay = std::chrono::seconds(1);
+constexpr Nanos kLeadOverHwm = std::chrono::milliseconds(100);
 
 // Returns null once the partition is closing.
 std::shared_ptr<FollowerRole> role_of(const storage::Pin& followed) {
@@ -60,7 +61,10 @@ void FollowerRole::keep(std::string consumers) {
 
 Task<void> FollowerRole::store_later() {
   while (!consumers_.empty()) {
-    co_await sleep_for(env_, kConsumerStoreDelay);
+    // Acks that are stored first can spare the write of the high watermark.
+    const Nanos until_hwm = log_->hwm_due().value_or(Nanos::max()) - env_.clock.mono();
+    co_await sleep_for(env_,
+                       std::clamp(until_hwm - kLeadOverHwm, kLeadOverHwm / 2, kConsumerStoreDelay));
     (void)co_await store();  // the owner learns of a failure, and sends the copy again
   }
   scheduled_ = false;
@@ -70,14 +74,15 @@ Task<Result<void>> FollowerRole::store() {
   const auto turn = co_await storing_.lock();
   if (consumers_.empty()) co_return ok();
   // If this task is cancelled, its job keeps the writer, and the next call makes another.
-  const auto writer =
-      writer_ ? std::exchange(writer_, nullptr)
-              : std::make_shared<ConsumerCopyWriter>(env_.fs, log_->directory(), incarnation_);
+  const auto writer = writer_ ? std::exchange(writer_, nullptr)
+                              : std::make_shared<ConsumerCopyWriter>(env_.fs, log_->directory(),
+                                                                     incarnation_, padding_);
   auto job = [writer, copy = std::exchange(consumers_, {}), now = env_.clock.wall_millis()] {
     return writer->store(copy, now);
   };
   const auto stored = co_await blocking(env_, "follower consumer state", std::move(job));
   writer_ = writer;
+  log_->note_stored_acks(writer->stored_end());
   if (stored) co_return ok();
   if (consumers_.empty()) digest_ = 0;
   // Operator: Check the disk.
@@ -93,6 +98,7 @@ Task<Result<ConsumerOffer>> FollowerRole::offer() {
   const auto turn = co_await storing_.lock();
   if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
   writer_.reset();
+  log_->note_stored_acks(Offset(0));
   leases_.reset();  // the job may rewrite the file
   auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_,
               end = log_->view()->hwm, now = env_.clock.wall_millis()] {
@@ -105,6 +111,7 @@ Task<Result<bool>> FollowerRole::forget_from(Offset from) {
   const auto turn = co_await storing_.lock();
   if (stopped_) co_return Error(Errc::unavailable, "the partition is closing");
   writer_.reset();
+  log_->note_stored_acks(Offset(0));
   leases_.reset();
   auto job = [&fs = env_.fs, directory = log_->directory(), incarnation = incarnation_, from] {
     return forget_consumers_from(fs, directory, incarnation, from);

@@ -72,7 +72,13 @@ storage::Partitions::Work beginning_of(const Context& context, const Row& row, N
           self = context.node_id,
           caught_up = context.metastore.caught_up()](FileSystem& fs) -> Result<std::string> {
     NARAD_TRY(storage::check_topic_mounted(fs, r.disk, r.id.topic, self, *view));
-    NARAD_TRY(storage::prepare_directory(fs, log, r.disk, r.id, unused, *view, caught_up));
+    std::vector<seglog::NewFile> files;
+    if (seglog::is_empty_beginning(r.first) && reaches_a_marker(r)) {
+      NARAD_TRY(files, seglog::files_of_new_replica(r.log, r.first));
+    }
+    NARAD_TRY(const storage::PreparedDirectory prepared,
+              storage::prepare_directory(fs, log, r.disk, r.id, unused, *view, caught_up, files));
+    if (prepared.has_new_files) return std::string();
     NARAD_TRY(set_aside(fs, log, r.disk, r.id, r.old));
     const std::string directory = datadir::partition_path(r.disk, r.id);
     NARAD_TRY(const bool kept, exists(fs, directory));

@@ -421,12 +421,17 @@ Result<std::string> first_topic_content(FileSystem& fs, const std::string& topic
   return names.empty() ? std::string() : names.front();
 }
 
+std::string incarnation_file_text(Incarnation incarnation) {
+  return to_hex16(incarnation.value()) + '\n';
+}
+
 Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::string& topic,
                                   Incarnation incarnation) {
   const std::string path = topic_path(disk, topic);
   auto present = read_topic_incarnation(fs, path);
   if (present) {
-    if (present.value() == incarnation) return ok();
+    // create_partition_directory() may have ended between its rename and its sync.
+    if (present.value() == incarnation) return make_directories(fs, path);
     return Error(Errc::conflict,
                  cat(path, " belongs to incarnation ", to_hex16(present.value().value()),
                      " of the topic, not ", to_hex16(incarnation.value())));
@@ -437,7 +442,7 @@ Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::s
   if (!name.empty())
     return Error(Errc::conflict, cat(path, " holds ", name, " but no topic.incarnation"));
   return replace_file(fs, join_path(path, kIncarnationName),
-                      as_bytes(to_hex16(incarnation.value()) + "\n"));
+                      as_bytes(incarnation_file_text(incarnation)));
 }
 
 namespace {

@@ -130,8 +130,10 @@ Result<Incarnation> read_topic_incarnation(FileSystem& fs, const std::string& to
 // only what an interrupted make_topic_directory() leaves behind.
 Result<std::string> first_topic_content(FileSystem& fs, const std::string& topic_directory);
 
-// Creates the directory of this incarnation of the topic if it is absent. Fails with conflict if
-// the existing directory belongs to another incarnation; call quarantine_topic() first.
+std::string incarnation_file_text(Incarnation incarnation);
+
+// Durably creates the directory of this incarnation of the topic if it is absent. Fails with
+// conflict if the existing directory belongs to another incarnation; call quarantine_topic() first.
 Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::string& topic,
                                   Incarnation incarnation);
 

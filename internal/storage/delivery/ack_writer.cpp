@@ -65,6 +65,7 @@ Task<Result<void>> AckWriter::write(bool last) {
     return ok();
   };
   const Result<void> saved = co_await blocking(env_, "save consumer state", std::move(job));
+  if (config_.on_acks_stored) config_.on_acks_stored(files_->stored_end());
   const TopicPartition& id = config_.partition;
   if (!saved) {
     ++failures_;

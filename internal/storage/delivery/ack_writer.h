@@ -16,7 +16,9 @@ class AckWriter final : public WriteBehind {
   // The references must outlive the writer.
   AckWriter(Env& env, const DeliveryConfig& config, const LeaseTable& table,
             std::unique_ptr<ConsumerFiles> files)
-      : WriteBehind(env), env_(env), config_(config), table_(table), files_(std::move(files)) {}
+      : WriteBehind(env), env_(env), config_(config), table_(table), files_(std::move(files)) {
+    files_->pad_with(config.padding);
+  }
 
   // Stores that the table has settled these records. `acks` of them count for unsaved_acks().
   void add(OffsetRun records, std::uint64_t acks);

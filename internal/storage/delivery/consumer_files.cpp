@@ -7,9 +7,12 @@
 #include "internal/storage/delivery/offset_set.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/env/padding.h"
 
 namespace narad::delivery {
 namespace {
+
+static_assert(kJournalBlockBytes == kPaddingBlockBytes);
 
 // Returns the whole file, or nullopt if it does not exist. Errors may be transient.
 Result<std::optional<Bytes>> read_state(FileSystem& fs, const std::string& path) {
@@ -163,6 +166,7 @@ Result<ConsumerPositions> ConsumerFiles::load(ConsumerStateReport& report) {
 
 Result<void> ConsumerFiles::snapshot(const ConsumerPositions& positions) {
   must_snapshot_ = true;
+  stored_end_ = Offset(0);
   journal_.reset();  // after a failure its content is in doubt; after success it starts anew
   if (quarantine_snapshot_) {
     auto kept = fs_.rename(path(kSnapshotFileName), path(kUnreadableSnapshotFileName));
@@ -174,6 +178,8 @@ Result<void> ConsumerFiles::snapshot(const ConsumerPositions& positions) {
   const Bytes content = encode_snapshot(SnapshotId{identity_, sequence}, positions);
   NARAD_TRY(replace_file(fs_, path(kSnapshotFileName), content));
   sequence_ = sequence;
+  stored_end_ =
+      positions.acked_ahead.empty() ? positions.frontier : positions.acked_ahead.back().end;
   journal_end_ = kConsumerHeaderBytes;
   must_snapshot_ = false;
   return ok();
@@ -189,6 +195,7 @@ Result<void> ConsumerFiles::append(const std::vector<OffsetRun>& runs) {
     NARAD_TRY(add_to_journal(entry));
   }
   journal_end_ += entry.size();
+  stored_end_ = std::max(stored_end_, runs.back().end);
   must_snapshot_ = journal_ == nullptr;
   return ok();
 }
@@ -198,6 +205,8 @@ Result<void> ConsumerFiles::append(const std::vector<OffsetRun>& runs) {
 Result<void> ConsumerFiles::begin_journal(const Bytes& entry) {
   Bytes content = encode_journal_header(identity_);
   content.insert(content.end(), entry.begin(), entry.end());
+  journal_size_ = 0;
+  pad(content, 0);
   NARAD_TRY(replace_file(fs_, path(kJournalFileName), content));
   auto file = fs_.open(path(kJournalFileName), OpenMode::read_write);
   // The entry is stored even if this open failed; the next write is then a snapshot.
@@ -205,7 +214,15 @@ Result<void> ConsumerFiles::begin_journal(const Bytes& entry) {
   return ok();
 }
 
-Result<void> ConsumerFiles::add_to_journal(const Bytes& entry) {
+void ConsumerFiles::pad(Bytes& bytes, std::uint64_t at) {
+  const std::uint64_t end = at + bytes.size();
+  if (end <= journal_size_) return;
+  journal_size_ = padding_ ? padding_->quiet_size(end) : end;
+  bytes.resize(static_cast<std::size_t>(journal_size_ - at));
+}
+
+Result<void> ConsumerFiles::add_to_journal(Bytes entry) {
+  pad(entry, journal_end_);
   NARAD_TRY(write_all(*journal_, entry, journal_end_));
   return journal_->datasync();
 }

@@ -10,6 +10,10 @@
 #include "pkg/base/result.h"
 #include "pkg/env/fs.h"
 
+namespace narad {
+class PaddingBudget;
+}
+
 namespace narad::delivery {
 
 // Journal sizes that trigger a snapshot: the first at most once per kSnapshotInterval, the second
@@ -57,7 +61,12 @@ class ConsumerFiles {
   // Durably replaces the snapshot, which makes all existing journal entries obsolete.
   Result<void> snapshot(const ConsumerPositions& positions);
 
+  // Pads the journal to the end of its block whenever the budget allows it. It may be null.
+  void pad_with(std::shared_ptr<PaddingBudget> budget) { padding_ = std::move(budget); }
+
   bool must_snapshot() const { return must_snapshot_; }
+  // One past the highest ack that this object has stored since its last snapshot began.
+  Offset stored_end() const { return stored_end_; }
   // Bytes of entries that follow the current snapshot.
   std::uint64_t journal_bytes() const { return journal_end_ - kConsumerHeaderBytes; }
 
@@ -66,7 +75,9 @@ class ConsumerFiles {
   void remove_leftovers();
   Result<ConsumerPositions> load(ConsumerStateReport& report);
   Result<void> begin_journal(const Bytes& entry);
-  Result<void> add_to_journal(const Bytes& entry);
+  Result<void> add_to_journal(Bytes entry);
+  // Adds zeros to bytes that would extend the journal from `at` on.
+  void pad(Bytes& bytes, std::uint64_t at);
   std::string path(const char* name) const { return join_path(directory_, name); }
 
   FileSystem& fs_;
@@ -76,6 +87,9 @@ class ConsumerFiles {
   std::uint64_t sequence_last_ = 0;  // the highest ever seen or tried; never reused
   std::unique_ptr<File> journal_;    // always a file that this object created
   std::uint64_t journal_end_ = kConsumerHeaderBytes;
+  std::uint64_t journal_size_ = 0;  // with its zeros
+  Offset stored_end_{0};
+  std::shared_ptr<PaddingBudget> padding_;
   bool must_snapshot_ = true;
   bool quarantine_snapshot_ = false;  // it does not verify: keep it under another name
 };

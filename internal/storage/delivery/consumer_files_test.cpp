@@ -9,6 +9,7 @@
 #include "internal/storage/delivery/stored_state.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
+#include "pkg/env/padding.h"
 #include "pkg/sim/rng.h"
 #include "pkg/sim/sim_fs.h"
 
@@ -64,6 +65,32 @@ TEST(ConsumerFiles, Append_IsOneWriteAndOneSync) {
   ASSERT_TRUE(opened.files->append({run(8, 9)}));
   EXPECT_EQ(fs->ops() - before, 2u);
   EXPECT_EQ(fs->unsynced_writes(), 0u);
+}
+
+TEST(ConsumerFiles, PaddedJournal_GrowsByBlocksAndIsNotTorn) {
+  struct StoppedClock final : Clock {
+    Nanos mono() const noexcept override { return {}; }
+    Nanos boot() const noexcept override { return {}; }
+    Nanos wall() const noexcept override { return {}; }
+  } const clock;
+  const auto budget = std::make_shared<PaddingBudget>(clock, PaddingRules());
+  budget->enable_for_quiet_files();
+  auto fs = disk();
+  auto opened = open(*fs);
+  opened.files->pad_with(budget);
+  ASSERT_TRUE(opened.files->snapshot({Offset(0), {}}));
+  for (std::uint64_t n = 0; n < 200; ++n) {
+    ASSERT_TRUE(opened.files->append({run(n, n + 1)}));
+    ASSERT_EQ(fs->seen_size(kJournal) % kJournalBlockBytes, 0U);
+  }
+  EXPECT_EQ(fs->seen_size(kJournal), 2 * kJournalBlockBytes);
+  EXPECT_EQ(opened.files->stored_end(), Offset(200));
+  fs->power_cycle();
+  const auto again = open(*fs);
+  EXPECT_EQ(again.positions.frontier, Offset(200));
+  EXPECT_EQ(again.report.torn, "");
+  EXPECT_TRUE(again.report.unreadable.empty());
+  EXPECT_TRUE(again.files->must_snapshot()) << "another process's journal is not continued";
 }
 
 TEST(ConsumerFiles, EntriesOfAnEarlierSnapshot_AreIgnored) {

@@ -116,6 +116,9 @@ DecodedJournal decode_journal(ByteView file) {
   for (; at < file.size(); at = out.end) {
     out.end = at;
     const ByteView rest = file.subspan(at);
+    if (file.size() % kJournalBlockBytes == 0 && rest.size() < kJournalBlockBytes &&
+        as_chars(rest).find_first_not_of('\0') == std::string_view::npos)
+      return out;
     out.problem = cat("has an entry at byte ", at, " that does not verify");
     const auto size = verified_entry(rest, out.identity);
     if (!size) return out;

@@ -12,7 +12,7 @@
 //                    before it.
 //   consumer.acks:   header (sequence 0), then entries {u32 length of the runs, u32 zero,
 //                    u64 checksum of the entry with this field zero, u64 sequence of the snapshot
-//                    it follows (0: none), runs}.
+//                    it follows (0: none), runs}. Zeros may fill the last block of 4 KiB.
 //   consumer.deliveries: header (sequence: the Unix time of writing, in ms), varint number of
 //                    counts, per count {varint distance from the offset after the one before (the
 //                    first from 0), varint deliveries, varint ms left of its delay}, runs that
@@ -88,6 +88,8 @@ struct JournalEntry {
   std::uint64_t sequence = 0;
   std::vector<OffsetRun> runs;
 };
+// Zeros up to the end of the last block of this size are padding, and no torn entry.
+inline constexpr std::uint64_t kJournalBlockBytes = 4096;
 struct DecodedJournal {
   Readability readability = Readability::damaged;  // of the header
   std::string problem;                             // of the header, or of the first bad entry

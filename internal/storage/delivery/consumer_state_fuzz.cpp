@@ -49,7 +49,9 @@ void try_journal(ByteView file) {
   }
   check(out.end >= kConsumerHeaderBytes);
   check(out.end <= file.size());
-  check(out.problem.empty() == (out.end == file.size()));
+  check(out.end < file.size() || out.problem.empty());
+  check(!out.problem.empty() ||
+        as_chars(file.subspan(out.end)).find_first_not_of('\0') == std::string_view::npos);
   Bytes again = encode_journal_header(out.identity);
   for (const JournalEntry& entry : out.entries) {
     check_runs(entry.runs, Offset(0), true);

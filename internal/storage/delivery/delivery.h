@@ -80,7 +80,9 @@ struct DeliveryConfig {
   std::function<bool()> is_in_service;
   Event* service_began = nullptr;  // notified when that may have become true; required with it
   Backoff backoff;                 // until set_retry_rules() is called
-  std::shared_ptr<PaddingBudget> padding;       // for the journal of leases; may be null
+  // Gets the end of the highest stored ack after each write of the acks. May be empty.
+  std::function<void(Offset)> on_acks_stored;
+  std::shared_ptr<PaddingBudget> padding;       // for the journals; may be null
   std::shared_ptr<MemoryBudget> fair_memory;    // null: no limit
   std::shared_ptr<MemoryBudget> reason_memory;  // for the reasons of nacks; likewise
   // These two count only if it is ordered.

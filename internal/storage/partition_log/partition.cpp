@@ -145,6 +145,7 @@ Task<Result<std::shared_ptr<Partition>>> Partition::open(Env& env, PartitionOpti
   log_options.directory = options.directory;
   log_options.knobs = options.knobs;
   log_options.create_if_missing = options.create_if_missing;
+  log_options.is_just_stored = options.is_just_stored;
   log_options.durable_below = options.durable_below;
   log_options.clock = &env.clock;
   log_options.replicated = options.replicated;
@@ -199,7 +200,7 @@ LogId Partition::id() const { return view_->log; }
 void Partition::take_log_state() {
   log_->set_committed(committed_below_);
   const seglog::LogViewPtr before = std::exchange(view_, log_->view());
-  if (!log_->is_padded() || log_->latched()) {
+  if (!log_->padding_takes_space() || log_->latched()) {
     trim_due_.reset();
   } else if (!trim_due_ || before->hwm != view_->hwm) {
     trim_due_ = env_.clock.mono() + kPaddingKept;
@@ -363,7 +364,8 @@ Task<void> Partition::commit_group() {
   const bool rolls = since && (is_segment_full(bytes) ||
                                (options_.segment_is_old && options_.segment_is_old(*since)));
   // A second job costs more than it saves if the sync is fast.
-  const bool sends_early = observer_ != nullptr && usual_sync_ >= options_.knobs.slow_sync;
+  const bool sends_early =
+      observer_ != nullptr && usual_sync_.value_or(Nanos::max()) >= options_.knobs.slow_sync;
   auto job = [log = log_, batches = std::move(batches), owners = std::move(owners), now, rolls,
               falls = time_must_fall(now), sends_early] {
     return sends_early ? log->write_stage(batches, now, rolls, falls)
@@ -425,7 +427,8 @@ void Partition::publish_group(WrittenGroup group) {
   const Offset before = hwm();
   const std::uint64_t bytes_before = log_stats_.record_bytes;
   const seglog::StagedFrames& staged = log_->staged_frames();
-  if (staged.bytes > 0) usual_sync_ += (staged.sync_took - usual_sync_) / 4;
+  if (staged.bytes > 0)
+    usual_sync_ = (3 * usual_sync_.value_or(staged.sync_took) + staged.sync_took) / 4;
   if (options_.timed && staged.bytes > 0) {
     options_.timed(name(), DiskWork::write, staged.write_took, staged.bytes);
     options_.timed(name(), DiskWork::sync, staged.sync_took, staged.bytes);
@@ -515,9 +518,17 @@ void Partition::commit_up_to(Offset end) {
   // it is written soon once the partition is quiet.
   const Nanos now = env_.clock.mono();
   const std::optional<Nanos> planned = hwm_due_;
-  if (!hwm_due_at_latest_) hwm_due_at_latest_ = planned.value_or(now + options_.hwm_interval);
+  if (!hwm_lags_since_) hwm_lags_since_ = now;
+  if (!hwm_due_at_latest_)
+    hwm_due_at_latest_ = std::min(planned.value_or(Nanos::max()), now + options_.hwm_interval);
   hwm_due_ = std::min(*hwm_due_at_latest_, now + options_.hwm_interval / 5);
   if (!planned || hwm_due_ < planned) wake_worker();
+}
+
+void Partition::note_stored_acks(Offset end) {
+  if (end >= std::exchange(stored_acks_end_, end) || !hwm_due_ || closing_) return;
+  hwm_due_ = env_.clock.mono();
+  wake_worker();
 }
 
 Task<Result<void>> Partition::store_hwm() {
@@ -547,6 +558,10 @@ std::optional<Nanos> Partition::due() const {
 
 Task<void> Partition::maintain() {
   const Nanos now = env_.clock.mono();
+  if (hwm_due_ && *hwm_due_ <= now && hwm_lags_since_ && stored_acks_end_ >= committed_below_) {
+    hwm_due_ = *hwm_lags_since_ + options_.acked_hwm_interval;
+    hwm_due_at_latest_.reset();
+  }
   if (hwm_due_ && *hwm_due_ <= now) {
     auto persist = [log = log_] { return log->persist_hwm(); };
     auto written = co_await blocking(env_, "partition.hwm", std::move(persist));
@@ -554,6 +569,7 @@ Task<void> Partition::maintain() {
       options_.timed(name(), written ? DiskWork::hwm : DiskWork::hwm_failed,
                      env_.clock.mono() - now, 0);
     }
+    hwm_lags_since_.reset();
     hwm_due_at_latest_.reset();
     hwm_due_.reset();  // set again below if it is still behind
     if (!written) {

@@ -108,7 +108,8 @@ struct PartitionOptions {
   Incarnation incarnation{0};  // of the topic that the directory belongs to
   seglog::Knobs knobs;
   bool create_if_missing = false;
-  LogId fresh_id{0};  // the id of the log if it is created; 0: a random one
+  bool is_just_stored = false;  // see pkg/seglog/log.h
+  LogId fresh_id{0};            // the id of the log if it is created; 0: a random one
   // Records below this offset are known to have been committed (see pkg/seglog/log.h).
   Offset durable_below{0};
   // Returns whether the ingress WAL counts a record as dispatched, to this partition or another. If
@@ -123,6 +124,7 @@ struct PartitionOptions {
   std::size_t group_bytes_max = 16u << 20;  // of records written with one sync
   std::size_t queue_bytes_max = 64u << 20;  // of queued records; beyond it commit() returns busy
   Nanos hwm_interval = std::chrono::seconds(5);
+  Nanos acked_hwm_interval = std::chrono::seconds(30);  // see note_stored_acks()
   Nanos repair_interval = std::chrono::seconds(10);
   DiskTimer timed;  // may be empty
   // Returns whether an active segment with a record from that time takes no more. May be empty.
@@ -290,6 +292,11 @@ class Partition {
   // Reports that the records below `end` are committed. The log may not hold all of them.
   void commit_up_to(Offset end);
   Offset known_committed() const { return committed_below_; }
+  // Reports where the durable acks in the directory end. Opening counts those records as committed,
+  // so the `hwm` file may lag for longer while they are all that is committed.
+  void note_stored_acks(Offset end);
+  // When the `hwm` file is to be written next, by the monotonic clock.
+  std::optional<Nanos> hwm_due() const { return hwm_due_; }
   // Makes hwm() durable now.
   Task<Result<void>> store_hwm();
   // Durably forgets that records at or above `end` were committed, because they are lost.
@@ -427,7 +434,7 @@ class Partition {
   std::optional<Error> refusal_;
   WriteObserver* observer_ = nullptr;
   std::optional<Nanos> writing_since_;
-  Nanos usual_sync_{0};  // a moving average
+  std::optional<Nanos> usual_sync_;  // a moving average
   std::size_t queued_bytes_ = 0;
   std::uint64_t in_flight_records_ = 0;
   std::size_t readers_ = 0;  // disk reads under way
@@ -438,8 +445,10 @@ class Partition {
   Nanos repair_due_{0};                     // while latched
   std::optional<Nanos> hwm_due_at_latest_;  // however often a replica's commits put it off
   std::optional<Nanos> hwm_due_;            // set while the `hwm` file lags the high watermark
-  std::optional<Nanos> trim_due_;           // set while the active segment is padded
-  std::optional<Nanos> marks_due_;          // set while `unmarked_` has records
+  std::optional<Nanos> hwm_lags_since_;     // for a replica
+  Offset stored_acks_end_{0};
+  std::optional<Nanos> trim_due_;   // set while the zeros of the active segment take space
+  std::optional<Nanos> marks_due_;  // set while `unmarked_` has records
   std::set<Offset> unmarked_;
   Nanos last_used_{0};
   PartitionStats stats_;

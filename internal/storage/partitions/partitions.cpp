@@ -7,6 +7,7 @@
 #include "internal/core/model/disks/disk_space.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/storage/datadir/names.h"
+#include "internal/storage/datadir/new_partition.h"
 #include "internal/storage/deduplication/deduplicator.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/delivery/stored_state.h"
@@ -54,9 +55,10 @@ Error with_reset_advice(const Error& missing, const TopicPartition& id) {
 
 }  // namespace
 
-Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
-                                      const TopicPartition& id, const Assignment& row,
-                                      const metastore::State& view, bool caught_up) {
+Result<PreparedDirectory> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
+                                            const TopicPartition& id, const Assignment& row,
+                                            const metastore::State& view, bool caught_up,
+                                            std::span<const seglog::NewFile> new_files) {
   // Another incarnation may have left its directory, if its removal failed or is still pending.
   std::string quarantined;
   const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(disk, id.topic));
@@ -87,17 +89,19 @@ Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadi
                             " is missing, but the partition has been used. Reattach the "
                             "disk, or restore the directory from a backup."));
   }
-  if (auto made = datadir::make_topic_directory(fs, disk, id.topic, row.incarnation); !made) {
-    return unknown_incarnation_error(made.error(), row.incarnation);
-  }
-  // The topic's directory was durable before it got its incarnation, so one sync is enough.
+  const bool creates = !there && !new_files.empty();
+  const Result<void> made =
+      creates ? datadir::create_partition_directory(fs, disk, id, row.incarnation, new_files)
+              : datadir::make_topic_directory(fs, disk, id.topic, row.incarnation);
+  if (!made) return unknown_incarnation_error(made.error(), row.incarnation);
+  if (creates) return PreparedDirectory{quarantined, true};
   if (there) {
     NARAD_TRY(make_directories(fs, directory));
   } else {
     NARAD_TRY(fs.mkdir(directory));
     NARAD_TRY(fs.sync_dir(parent_path(directory)));
   }
-  return quarantined;
+  return PreparedDirectory{quarantined};
 }
 
 Standing OpenPartition::standing() const {
@@ -146,6 +150,9 @@ Task<void> Partitions::enable_padding() {
   while (metastore_.view()->feature_level < kPaddingFeatureLevel)
     co_await metastore_.changed().wait();
   padding_->enable();
+  while (metastore_.view()->feature_level < kQuietPaddingFeatureLevel)
+    co_await metastore_.changed().wait();
+  padding_->enable_for_quiet_files();
 }
 
 std::shared_ptr<Partitions::TopicSlot> Partitions::topic_slot(const std::string& topic) {
@@ -479,23 +486,27 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
                                   : health_.check_mounted(disk));
   }
   const std::string directory = datadir::partition_path(disk, id);
+  std::vector<seglog::NewFile> new_files;
+  if (is_new)
+    new_files = seglog::files_of_new_log(LogId(std::max<std::uint64_t>(env_.random.next(), 1)));
+  const bool was_replaced = just_stored_.erase(id) > 0;
   auto prepare = [&fs = env_.fs, &log = env_.log, disk, id, row, is_new,
-                  caught_up = metastore_.caught_up(),
-                  view = metastore_.view()]() -> Result<std::string> {
+                  new_files = std::move(new_files), caught_up = metastore_.caught_up(),
+                  view = metastore_.view()]() -> Result<PreparedDirectory> {
     if (is_new) {
       NARAD_TRY(check_topic_mounted(fs, disk, id.topic, row.owner_node, *view));
     }
-    return prepare_directory(fs, log, disk, id, row, *view, caught_up);
+    return prepare_directory(fs, log, disk, id, row, *view, caught_up, new_files);
   };
-  NARAD_CO_TRY(std::string quarantined,
+  NARAD_CO_TRY(const PreparedDirectory prepared,
                co_await blocking(env_, "partition directory", std::move(prepare)));
-  // Creating a log takes several syncs, which the topic's other new partitions need not wait for.
+  // The topic's other new partitions need not wait until this log is open.
   if (!row.used) lock.report_ready(guard, {row.incarnation, *row.disk_on(options_.node_id)});
-  if (!quarantined.empty()) {
+  if (!prepared.quarantined.empty()) {
     // Operator: The metastore has no record that the earlier topic of this name was deleted.
     // Salvage the copy.
     NARAD_LOG_WARN(env_.log, "quarantined the directory of an earlier incarnation of the topic",
-                   {"topic", id.topic}, {"path", quarantined});
+                   {"topic", id.topic}, {"path", prepared.quarantined});
   }
 
   auto from_disk = [&fs = env_.fs, directory, topic = datadir::topic_path(disk, id.topic),
@@ -516,6 +527,7 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   options.name = id;
   options.incarnation = row.incarnation;
   options.create_if_missing = !row.used;
+  options.is_just_stored = prepared.has_new_files || was_replaced;
   options.fresh_id = row.log;
   options.replicated = row.replicated();
   if (row.replicated()) options.repair = options_.repair;
@@ -632,6 +644,9 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   config.fair_memory = fair_memory_;
   config.reason_memory = reason_memory_;
   config.padding = padding_;
+  config.on_acks_stored = [weak = std::weak_ptr(opened.log)](Offset end) {
+    if (const auto log = weak.lock()) log->note_stored_acks(end);
+  };
   config.may_store_history = [this] {
     return metastore_.view()->feature_level >= kClientsFeatureLevel;
   };
@@ -740,14 +755,15 @@ Task<Result<std::string>> Partitions::replace_files(TopicPartition id, Incarnati
                                                     std::string disk, Check may, Work work) {
   const auto slot = topic_slot(id.topic);
   auto task = work_closed(slot, id, std::move(may), std::move(work), {},
-                          lock_directory(slot, id, incarnation, std::move(disk)));
+                          lock_directory(slot, id, incarnation, std::move(disk)), true);
   co_return co_await shield_.run("work on a closed partition", std::move(task));
 }
 
 // `slot` keeps the lock alive.
 Task<Result<std::string>> Partitions::work_closed(std::shared_ptr<TopicSlot> slot,
                                                   TopicPartition id, Check may, Work work,
-                                                  std::string on, Task<TopicLock::Guard> locking) {
+                                                  std::string on, Task<TopicLock::Guard> locking,
+                                                  bool stores_log) {
   const TopicLock::Guard guard = co_await std::move(locking);
   if (closing_) co_return Error(Errc::unavailable, "the node is shutting down");
   NARAD_CO_TRY(may());
@@ -759,7 +775,10 @@ Task<Result<std::string>> Partitions::work_closed(std::shared_ptr<TopicSlot> slo
     NARAD_CO_TRY(may());
   }
   auto job = [&fs = env_.fs, work = std::move(work)] { return work(fs); };
-  co_return co_await blocking(env_, "closed partition", std::move(job));
+  just_stored_.erase(id);
+  auto done = co_await blocking(env_, "closed partition", std::move(job));
+  if (done && stores_log) just_stored_.insert(id);
+  co_return done;
 }
 
 namespace {

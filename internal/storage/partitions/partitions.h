@@ -14,6 +14,8 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -30,6 +32,7 @@
 #include "internal/storage/partitions/trusted_clock.h"
 #include "pkg/async/event.h"
 #include "pkg/async/shield.h"
+#include "pkg/seglog/new_log.h"
 #include "pkg/seglog/retention.h"
 
 namespace narad::deduplication {
@@ -187,12 +190,16 @@ class ReplicaHost {
   virtual void owner_cannot_open(const TopicPartition& id, const Error& why) = 0;
 };
 
-// Makes the partition's directory ready to be opened under the assignment `row`. Returns the
-// quarantine path of another incarnation's topic directory, or an empty string. Blocking.
+struct PreparedDirectory {
+  std::string quarantined;     // the new path of another incarnation's topic directory, if any
+  bool has_new_files = false;  // it was absent, and was created with them
+};
+// Makes the partition's directory ready to be opened under the assignment `row`. Blocking.
 // REQUIRES: the topic's lock.
-Result<std::string> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
-                                      const TopicPartition& id, const Assignment& row,
-                                      const metastore::State& view, bool caught_up);
+Result<PreparedDirectory> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
+                                            const TopicPartition& id, const Assignment& row,
+                                            const metastore::State& view, bool caught_up,
+                                            std::span<const seglog::NewFile> new_files);
 
 // Clears the directory of `topic` so that another incarnation can use the name. `stored` is the
 // incarnation that the directory belongs to, if known. If `view` records its deletion, the
@@ -306,8 +313,9 @@ class Partitions {
   // If `on` is not empty, the partition is closed only if it is open on that disk.
   Task<Result<std::string>> with_closed(TopicPartition id, Check may, Work work,
                                         std::string on = {});
-  // The same for work that changes only the partition's directory on `disk`, after it has called
-  // prepare_directory(). Other partitions of the topic may be opened and closed meanwhile.
+  // The same for work that durably stores a new log in the partition's directory on `disk`, after
+  // it has called prepare_directory(). Other partitions of the topic may be opened and closed
+  // meanwhile.
   Task<Result<std::string>> replace_files(TopicPartition id, Incarnation incarnation,
                                           std::string disk, Check may, Work work);
 
@@ -389,7 +397,7 @@ class Partitions {
   Task<Result<void>> remove_whole_topic(std::string topic, Incarnation incarnation);
   Task<Result<std::string>> work_closed(std::shared_ptr<TopicSlot> slot, TopicPartition id,
                                         Check may, Work work, std::string on,
-                                        Task<TopicLock::Guard> locking);
+                                        Task<TopicLock::Guard> locking, bool stores_log = false);
   Task<bool> close_if_idle(std::shared_ptr<OpenPartition> partition, Nanos unused_for);
   bool is_idle(const OpenPartition& partition, Nanos unused_for) const;
   Task<bool> close_if_open(std::shared_ptr<OpenPartition> partition);
@@ -470,6 +478,7 @@ class Partitions {
   std::size_t opening_ = 0;  // partitions whose files are being opened
   std::map<std::string, std::string> vanished_;
   std::map<TopicPartition, Assignment> missing_;
+  std::set<TopicPartition> just_stored_;  // by replace_files(), and not opened or changed since
   bool has_had_host_ = false;
   bool closing_ = false;
   bool in_service_ = true;

@@ -6,6 +6,7 @@
 #include "internal/replication/scrub/segments.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/queue_for_test.h"
+#include "pkg/seglog/closed_log.h"
 
 namespace narad::node {
 namespace {
@@ -61,7 +62,7 @@ TEST_F(PaddedFiles, QuietPartition_LosesItsZerosOnEveryReplicaWithinAMinute) {
     for (const int node : {1, 2, 3}) {
       for (const std::string& name : {seglog::segment_name(Offset(0)), cat("consumer.leases")}) {
         const auto bytes = disk(node).seen_bytes(cat("/data/topics/payments/p00000/", name));
-        count += as_chars(bytes.value()).ends_with(std::string(1000, '\0')) ? 1 : 0;
+        count += as_chars(bytes.value()).ends_with(std::string(kPaddingBlockBytes, '\0')) ? 1 : 0;
       }
     }
     return count;
@@ -108,6 +109,87 @@ TEST_F(PaddedFiles, OpenPartition_IsPaddedOnlyOnceTheClusterHasTheLevel) {
   commit_singly(12);
   EXPECT_TRUE(is_padded(2));
 }
+
+TEST_F(PaddedFiles, QuietPartition_IsPaddedOnlyOnceTheClusterHasTheLevel) {
+  NodeOptions old = Running::options();
+  old.release = {"0.14.0", kQuietPaddingFeatureLevel - 1};
+  for (const int node : {1, 2, 3}) boot_member(c, node, node == 3 ? old : Running::options());
+  wait_until([&] { return c.all_ready(); });
+  parent = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
+  place(parent, 2);
+  const auto work = [&] {
+    for (int n = 0; n < 2; ++n) {
+      commit_singly(1);
+      ASSERT_EQ(consume_all(c, 1, parent).size(), 1U);
+      c.sim.run_for(1s);
+    }
+  };
+  const std::string acks = join_path(kOrdersDirectory, "consumer.acks");
+  work();
+  EXPECT_FALSE(is_padded(2));
+  EXPECT_LT(disk(2).seen_size(acks), kPaddingBlockBytes);
+  c.machine(3).kill(sim::Machine::Kill::process_exit);
+  boot_member(c, 3, Running::options());
+  wait_until([&] { return c.broker(2).view()->feature_level >= kQuietPaddingFeatureLevel; });
+  work();
+  c.sim.run_for(45s);
+  EXPECT_EQ(disk(2).seen_size(segment), kPaddingBlockBytes);
+  EXPECT_EQ(disk(2).seen_size(acks), kPaddingBlockBytes);
+}
+
+// ---- a high watermark that acks make up for ----------------------------------------------------
+
+class LaggingWatermark : public PaddedFiles {
+ protected:
+  // Leaves the `hwm` files at 1. The second of three messages has failed, and the third is acked.
+  void SetUp() override {
+    begin(3);
+    replicate();
+    commit_singly(1);
+    ASSERT_EQ(consume_all(c, 1, parent).size(), 1U);
+    c.sim.run_for(40s);
+    accept(parent, 2);
+    c.sim.run_for(50ms);
+    const std::vector<api::LeasedMessage> jobs = take(parent);
+    ASSERT_EQ(jobs.size(), 2U);
+    ASSERT_TRUE(settle(parent, jobs[1], SettleMode::ack));
+    c.sim.run_for(5s);
+    ASSERT_THAT(stored_watermarks(), testing::Each(Offset(1)));
+  }
+  std::vector<Offset> stored_watermarks() {
+    std::vector<Offset> all;
+    for (const int node : {1, 2, 3})
+      all.push_back(seglog::view_closed(disk(node), kOrdersDirectory).value().committed);
+    return all;
+  }
+};
+
+TEST_F(LaggingWatermark, IsStoredWithinHalfAMinute) {
+  c.sim.run_for(26s);
+  EXPECT_THAT(stored_watermarks(), testing::Each(Offset(3)));
+}
+
+TEST_F(LaggingWatermark, RecordBeyondTheAcks_HasItStoredAfterASecond) {
+  accept(parent, 1);
+  c.sim.run_for(1500ms);
+  EXPECT_THAT(stored_watermarks(), testing::Each(Offset(4)));
+}
+
+TEST_F(LaggingWatermark, ReadersOfACrashedLog_CountTheAcks) {
+  const Assignment assignment = row(parent);
+  c.machine(3).kill(sim::Machine::Kill::power_cut);
+  const auto committed = [&] {
+    return moves::read_local_copy(disk(3), kOrdersDirectory, parent.incarnation).value().committed;
+  };
+  EXPECT_EQ(committed().value_or(seglog::Position{}).offset, Offset(3));
+  const auto stored =
+      backlog::read_stored_backlog(disk(3), kOrdersDirectory, assignment, {}, backlog::Tail::skip);
+  EXPECT_EQ(stored.value().figures.backlog, 1U);
+  ASSERT_TRUE(replace_file(disk(3), join_path(kOrdersDirectory, "consumer.offset"), as_bytes("x")));
+  EXPECT_EQ(committed().value_or(seglog::Position{}).offset, Offset(3)) << "doubt keeps data";
+}
+
+// ---- logs after a crash ------------------------------------------------------------------------
 
 TEST_F(PaddedFiles, LogThatACrashHasLeft_IsMeasuredAndCheckedWithoutItsZeros) {
   begin(1);

@@ -10,8 +10,11 @@
 namespace narad {
 
 // A segment expires with its last record, so it takes records only for this long. That is less than
-// a tenth of the retention, which leaves time for the deletion.
-constexpr std::int64_t segment_span_ms(std::int64_t retention_ms) { return retention_ms / 12; }
+// a tenth of the retention, which leaves time for the deletion. After a crash, a padded segment
+// counts as up to a minute younger than it is, so the span is another 50 s shorter.
+constexpr std::int64_t segment_span_ms(std::int64_t retention_ms) {
+  return retention_ms / 12 - std::min<std::int64_t>(retention_ms / 72, 50'000);
+}
 
 // A commit time before the topic's creation came from a slow clock.
 constexpr UnixMillis not_before_creation(UnixMillis committed, std::int64_t created_at_s) {

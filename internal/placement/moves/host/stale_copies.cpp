@@ -145,12 +145,12 @@ Task<Result<bool>> StaleCopies::has_copy(TopicPartition partition) {
 Task<Result<LocalCopy>> StaleCopies::inspect(StaleCopy copy) {
   const auto view = metastore_.view();
   const Assignment* now = view->assignment(copy.partition.topic, copy.partition.partition);
-  auto job = [&fs = env_.fs, directory = copy.directory,
+  auto job = [&fs = env_.fs, directory = copy.directory, incarnation = copy.incarnation,
               row = now != nullptr ? *now : Assignment{}]() -> Result<LocalCopy> {
     // quarantine_old_logs() does nothing until this node has caught up, so it may have missed one.
     NARAD_TRY(const bool old, storage::holds_old_log(fs, directory, row));
     if (old) return Error(Errc::conflict, "it is from before a reset, and will be quarantined");
-    return read_local_copy(fs, directory);
+    return read_local_copy(fs, directory, incarnation);
   };
   NARAD_CO_TRY(LocalCopy local, co_await blocking(env_, "stale copy", std::move(job)));
   if (local.committed) old_copies_.erase(copy.partition);  // a replica has taken its place

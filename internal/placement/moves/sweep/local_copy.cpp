@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "internal/placement/moves/destination/install.h"
+#include "internal/storage/delivery/stored_state.h"
 #include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/control.h"
@@ -94,8 +95,8 @@ Result<std::uint64_t> for_each_frame(FileSystem& fs, const std::string& director
 
 // `is_replica`: the log is known to be one. So far, copy.end is the stored high watermark.
 Result<void> find_ends(FileSystem& fs, const std::string& directory, bool is_replica,
-                       LocalCopy& copy) {
-  const Offset stored_hwm = std::max(copy.end, copy.segments.front().base);
+                       Incarnation incarnation, LocalCopy& copy) {
+  Offset committed = std::max(copy.end, copy.segments.front().base);
   LocalSegment& last = copy.segments.back();
   copy.end = std::max(copy.end, last.base);
   if (!copy.log) return ok();
@@ -110,12 +111,20 @@ Result<void> find_ends(FileSystem& fs, const std::string& directory, bool is_rep
   last.mtime = seglog::latest_write_to({last.mtime, last.bytes, frames_end});
   last.bytes -= padding;
   if (!is_replica) return ok();
+  if (incarnation != Incarnation(0)) {
+    // The `hwm` file may lag behind the acks. Damaged ones may have reached the end.
+    NARAD_TRY(const auto state,
+              delivery::read_stored_state(fs, directory,
+                                          {.identity = incarnation.value(), .tolerant = true}));
+    const Offset acked = state.ack_problems.empty() ? std::min(state.reach(), copy.end) : copy.end;
+    committed = std::max(committed, acked);
+  }
   // A segment that begins at the high watermark may belong to an epoch that never committed.
-  const auto after = std::ranges::lower_bound(copy.segments, stored_hwm, {}, &LocalSegment::base);
+  const auto after = std::ranges::lower_bound(copy.segments, committed, {}, &LocalSegment::base);
   const LocalSegment& holder = after == copy.segments.begin() ? *after : *std::prev(after);
-  seglog::Position end{holder.base, 0, stored_hwm};
+  seglog::Position end{holder.base, 0, committed};
   NARAD_TRY(for_each_frame(fs, directory, *copy.log, holder, [&](const seglog::ScanItem& item) {
-    if (item.from < stored_hwm) end.byte = item.at + item.bytes;
+    if (item.from < committed) end.byte = item.at + item.bytes;
   }));
   copy.committed = end;
   return ok();
@@ -134,14 +143,15 @@ void read_epochs(FileSystem& fs, const std::string& directory, LocalCopy& copy) 
 
 }  // namespace
 
-Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory) {
+Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory,
+                                  Incarnation incarnation) {
   LocalCopy copy;
   NARAD_TRY(find_segments(fs, directory, copy));
   NARAD_TRY(read_hwm(fs, directory, copy));
   if (copy.segments.empty()) return copy;
   NARAD_TRY(const bool has_marker, read_controls(fs, directory, copy));
   NARAD_TRY(const bool copied, exists(fs, join_path(directory, seglog::kCopiedName)));
-  NARAD_TRY(find_ends(fs, directory, has_marker || copied, copy));
+  NARAD_TRY(find_ends(fs, directory, has_marker || copied, incarnation, copy));
   NARAD_TRY(const auto installed, read_marker(fs, directory));
   if (installed) copy.copied_from = installed->source;
   if (copy.committed && copy.log) read_epochs(fs, directory, copy);

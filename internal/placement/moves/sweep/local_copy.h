@@ -11,6 +11,8 @@ namespace narad::moves {
 // Returns the log id, the segments, and the offset at which recovery would continue: the highest of
 // the end of the last segment's last intact frame, that segment's base, and the persisted high
 // watermark. Errors: disk errors; `unavailable` if a newer release wrote the files.
-Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory);
+// With the topic's incarnation, a replica's stored acks also count as committed.
+Result<LocalCopy> read_local_copy(FileSystem& fs, const std::string& directory,
+                                  Incarnation incarnation = Incarnation(0));
 
 }  // namespace narad::moves
