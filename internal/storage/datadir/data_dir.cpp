@@ -417,7 +417,7 @@ Result<Incarnation> read_topic_incarnation(FileSystem& fs, const std::string& to
 
 Result<std::string> first_topic_content(FileSystem& fs, const std::string& topic_directory) {
   NARAD_TRY(auto names, list_content(fs, topic_directory));
-  std::erase(names, "topic.incarnation.tmp");
+  std::erase(names, kUnfinishedTopicName);
   return names.empty() ? std::string() : names.front();
 }
 
@@ -425,13 +425,21 @@ std::string incarnation_file_text(Incarnation incarnation) {
   return to_hex16(incarnation.value()) + '\n';
 }
 
+Result<void> finish_topic_directory(FileSystem& fs, const std::string& path) {
+  const std::string mark = join_path(path, kUnfinishedTopicName);
+  NARAD_TRY(const bool is_unfinished, exists(fs, mark));
+  if (!is_unfinished) return ok();
+  NARAD_TRY(fs.sync_dir(parent_path(path)));
+  (void)fs.remove(mark);  // Proof: it is empty. If it stays, the sync is only repeated.
+  return ok();
+}
+
 Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::string& topic,
                                   Incarnation incarnation) {
   const std::string path = topic_path(disk, topic);
   auto present = read_topic_incarnation(fs, path);
   if (present) {
-    // create_partition_directory() may have ended between its rename and its sync.
-    if (present.value() == incarnation) return make_directories(fs, path);
+    if (present.value() == incarnation) return finish_topic_directory(fs, path);
     return Error(Errc::conflict,
                  cat(path, " belongs to incarnation ", to_hex16(present.value().value()),
                      " of the topic, not ", to_hex16(incarnation.value())));

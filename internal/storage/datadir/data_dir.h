@@ -132,6 +132,8 @@ Result<std::string> first_topic_content(FileSystem& fs, const std::string& topic
 
 std::string incarnation_file_text(Incarnation incarnation);
 
+// Makes a topic's directory durable if it has kUnfinishedTopicName, and removes that file.
+Result<void> finish_topic_directory(FileSystem& fs, const std::string& path);
 // Durably creates the directory of this incarnation of the topic if it is absent. Fails with
 // conflict if the existing directory belongs to another incarnation; call quarantine_topic() first.
 Result<void> make_topic_directory(FileSystem& fs, const Disk& disk, const std::string& topic,

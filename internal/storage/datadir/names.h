@@ -38,6 +38,8 @@ inline constexpr const char* kProbeName = "@probe";
 
 // In the directory of each topic.
 inline constexpr const char* kIncarnationName = "topic.incarnation";
+// While it exists, the creation of the directory may not be durable.
+inline constexpr const char* kUnfinishedTopicName = "topic.incarnation.tmp";
 
 // Returns true if `name` is expected at the top of a disk.
 inline bool is_top_level_name(std::string_view name) {

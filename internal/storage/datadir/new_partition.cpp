@@ -85,6 +85,7 @@ Result<void> create_partition_directory(FileSystem& fs, const Disk& disk, const 
     if (with_topic) {
       NARAD_TRY(tree.add_file(join_path(aside, kIncarnationName),
                               as_bytes(incarnation_file_text(incarnation))));
+      NARAD_TRY(fs.open(join_path(aside, kUnfinishedTopicName), OpenMode::create_new));
       NARAD_TRY(tree.add_directory(inner));
     }
     for (const seglog::NewFile& file : files) {
@@ -97,7 +98,7 @@ Result<void> create_partition_directory(FileSystem& fs, const Disk& disk, const 
     (void)remove_tree(fs, aside);  // Proof: made above, without records.
     return built;
   }
-  NARAD_TRY(fs.sync_dir(parent_path(target)));
+  NARAD_TRY(with_topic ? finish_topic_directory(fs, topic) : fs.sync_dir(topic));
   return fs.sync_dir(work);
 }
 

@@ -489,7 +489,10 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   std::vector<seglog::NewFile> new_files;
   if (is_new)
     new_files = seglog::files_of_new_log(LogId(std::max<std::uint64_t>(env_.random.next(), 1)));
-  const bool was_replaced = just_stored_.erase(id) > 0;
+  const auto stored = just_stored_.extract(id);
+  const bool was_replaced =
+      stored &&
+      stored.mapped() == TopicLock::Directory{row.incarnation, *row.disk_on(options_.node_id)};
   auto prepare = [&fs = env_.fs, &log = env_.log, disk, id, row, is_new,
                   new_files = std::move(new_files), caught_up = metastore_.caught_up(),
                   view = metastore_.view()]() -> Result<PreparedDirectory> {
@@ -511,9 +514,9 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
 
   auto from_disk = [&fs = env_.fs, directory, topic = datadir::topic_path(disk, id.topic),
                     identity = row.incarnation.value()]() -> Result<PartitionOptions> {
-    NARAD_TRY(const auto stored, delivery::read_stored_state(fs, directory, {identity}));
+    NARAD_TRY(const auto state, delivery::read_stored_state(fs, directory, {identity}));
     PartitionOptions options;
-    options.durable_below = stored.reach();
+    options.durable_below = state.reach();
     if (const auto space = fs.space(topic))
       options.segment_bytes_max = segment_bytes_on(space.value().total);
     return options;
@@ -755,15 +758,15 @@ Task<Result<std::string>> Partitions::replace_files(TopicPartition id, Incarnati
                                                     std::string disk, Check may, Work work) {
   const auto slot = topic_slot(id.topic);
   auto task = work_closed(slot, id, std::move(may), std::move(work), {},
-                          lock_directory(slot, id, incarnation, std::move(disk)), true);
+                          lock_directory(slot, id, incarnation, disk),
+                          TopicLock::Directory{incarnation, disk});
   co_return co_await shield_.run("work on a closed partition", std::move(task));
 }
 
 // `slot` keeps the lock alive.
-Task<Result<std::string>> Partitions::work_closed(std::shared_ptr<TopicSlot> slot,
-                                                  TopicPartition id, Check may, Work work,
-                                                  std::string on, Task<TopicLock::Guard> locking,
-                                                  bool stores_log) {
+Task<Result<std::string>> Partitions::work_closed(
+    std::shared_ptr<TopicSlot> slot, TopicPartition id, Check may, Work work, std::string on,
+    Task<TopicLock::Guard> locking, std::optional<TopicLock::Directory> stores_log_in) {
   const TopicLock::Guard guard = co_await std::move(locking);
   if (closing_) co_return Error(Errc::unavailable, "the node is shutting down");
   NARAD_CO_TRY(may());
@@ -777,7 +780,7 @@ Task<Result<std::string>> Partitions::work_closed(std::shared_ptr<TopicSlot> slo
   auto job = [&fs = env_.fs, work = std::move(work)] { return work(fs); };
   just_stored_.erase(id);
   auto done = co_await blocking(env_, "closed partition", std::move(job));
-  if (done && stores_log) just_stored_.insert(id);
+  if (done && stores_log_in) just_stored_.emplace(id, std::move(*stores_log_in));
   co_return done;
 }
 

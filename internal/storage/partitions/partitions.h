@@ -397,7 +397,8 @@ class Partitions {
   Task<Result<void>> remove_whole_topic(std::string topic, Incarnation incarnation);
   Task<Result<std::string>> work_closed(std::shared_ptr<TopicSlot> slot, TopicPartition id,
                                         Check may, Work work, std::string on,
-                                        Task<TopicLock::Guard> locking, bool stores_log = false);
+                                        Task<TopicLock::Guard> locking,
+                                        std::optional<TopicLock::Directory> stores_log_in = {});
   Task<bool> close_if_idle(std::shared_ptr<OpenPartition> partition, Nanos unused_for);
   bool is_idle(const OpenPartition& partition, Nanos unused_for) const;
   Task<bool> close_if_open(std::shared_ptr<OpenPartition> partition);
@@ -478,7 +479,8 @@ class Partitions {
   std::size_t opening_ = 0;  // partitions whose files are being opened
   std::map<std::string, std::string> vanished_;
   std::map<TopicPartition, Assignment> missing_;
-  std::set<TopicPartition> just_stored_;  // by replace_files(), and not opened or changed since
+  // The logs that replace_files() has stored, and that have not been opened or changed since.
+  std::map<TopicPartition, TopicLock::Directory> just_stored_;
   bool has_had_host_ = false;
   bool closing_ = false;
   bool in_service_ = true;

@@ -86,6 +86,7 @@ class LiveBackup : public Stragglers {
     NARAD_TRY(const backup::Contents contents, backup::read_contents(context, input, file.size()));
     backup::Restore command(context, contents, input, std::move(how));
     NARAD_TRY(run(command.prepare(stored)));
+    at_the_prompt();
     NARAD_TRY(auto report, run(command.run([&](const backup::RestoreProgress& now) -> Result<void> {
                 if (--fatal_save == 0) return Error(Errc::cancelled, "killed");
                 stored = backup::decode_progress(encode_progress(now)).value();
@@ -121,6 +122,7 @@ class LiveBackup : public Stragglers {
     }
   }
 
+  std::function<void()> at_the_prompt = [] {};
   std::string file;
   std::size_t batch_bytes_max = SIZE_MAX;
   std::optional<backup::RestoreProgress> stored;
@@ -293,19 +295,14 @@ TEST_F(LiveBackup, OriginThatARedriveDoesNotTrust_IsNotTrustedAfterARestore) {
 TEST_F(LiveBackup, TopicThatIsCreatedAfterThePlan_IsNotChanged) {
   begin_backups();
   ASSERT_TRUE(back_up().is_finished);
-  // The plan is made, rehearsed, and made again. Then the definitions are imported.
+  const std::function<void()> create_again = [&] {
+    metastore::TopicSpec spec = topic_spec("orders", 1);
+    spec.visibility_timeout_ms = 77'000;
+    ASSERT_TRUE(c.on(1, c.broker(1).create_topic(std::move(spec))));
+  };
   for (const bool is_late : {false, true}) {
     remove({"orders"});
-    stored.reset();
-    before("dry_run", [] {});
-    if (is_late) before("/export", [] {});
-    before(is_late ? "/import" : "/export", [&] {
-      metastore::TopicSpec spec;
-      spec.name = "orders";
-      spec.partitions = 1;
-      spec.visibility_timeout_ms = 77'000;
-      ASSERT_TRUE(c.on(1, c.broker(1).create_topic(std::move(spec))));
-    });
+    at_the_prompt = [&] { is_late ? before("/import", create_again) : create_again(); };
     EXPECT_THAT(restore().error().text(), HasSubstr(is_late ? "is not paused" : "exists already"));
     EXPECT_EQ(topic("orders").visibility_timeout_ms, 77'000);
   }

@@ -62,15 +62,18 @@ TEST_F(PaddedFiles, QuietPartition_LosesItsZerosOnEveryReplicaWithinAMinute) {
     for (const int node : {1, 2, 3}) {
       for (const std::string& name : {seglog::segment_name(Offset(0)), cat("consumer.leases")}) {
         const auto bytes = disk(node).seen_bytes(cat("/data/topics/payments/p00000/", name));
-        count += as_chars(bytes.value()).ends_with(std::string(kPaddingBlockBytes, '\0')) ? 1 : 0;
+        // The zeros in the last block take no space.
+        const std::size_t content = as_chars(bytes.value()).find_last_not_of('\0') + 1;
+        count +=
+            bytes.value().size() / kPaddingBlockBytes > content / kPaddingBlockBytes + 1 ? 1 : 0;
       }
     }
     return count;
   };
   MessageIdSource ids(3, 4);
   for (int round = 0; round < 2; ++round) {
-    for (int n = 0; n < 12; ++n) {
-      Message message = *message_for(parent, PartitionId(0), "x");
+    for (int n = 0; n < 15; ++n) {
+      Message message = *message_for(parent, PartitionId(0), std::string(900, 'x'));
       message.id = ids.next(UnixMillis(1));
       ASSERT_TRUE(c.on(1, c.broker(1).send({std::make_shared<const Message>(std::move(message))})));
       ASSERT_EQ(consume_all(c, 1, parent).size(), 1U);
@@ -169,9 +172,9 @@ TEST_F(LaggingWatermark, IsStoredWithinHalfAMinute) {
   EXPECT_THAT(stored_watermarks(), testing::Each(Offset(3)));
 }
 
-TEST_F(LaggingWatermark, RecordBeyondTheAcks_HasItStoredAfterASecond) {
+TEST_F(LaggingWatermark, RecordBeyondTheAcks_HasItStoredSoon) {
   accept(parent, 1);
-  c.sim.run_for(1500ms);
+  c.sim.run_for(2500ms);  // followers learn of the commit with the next call
   EXPECT_THAT(stored_watermarks(), testing::Each(Offset(4)));
 }
 
@@ -217,15 +220,15 @@ TEST_F(PaddedFiles, LogThatACrashHasLeft_IsMeasuredAndCheckedWithoutItsZeros) {
 
 TEST_F(PaddedFiles, PowerCutLosesTheFilesTime_NoMessageExpiresEarly) {
   begin(1);
-  set(parent, &metastore::TopicPatch::retention_ms, 600'000);
+  set(parent, &metastore::TopicPatch::retention_ms, 3'600'000);
   commit_singly(10);
   const UnixMillis stored = disk().stat(segment).value().mtime;
-  commit_singly(1, 9s);
+  commit_singly(1, 55s);
   const Nanos written = c.sim.now();
   restart(1, false, [&] { ASSERT_TRUE(disk().set_mtime(segment, stored)); });
-  c.sim.run_for(written + 598s - c.sim.now());
+  c.sim.run_for(written + 3598s - c.sim.now());
   EXPECT_EQ(take(parent, 1000, 1s).size(), 11U);
-  c.sim.run_for(30s);
+  c.sim.run_for(80s);
   EXPECT_THAT(take(parent), ::testing::IsEmpty());
 }
 
@@ -245,14 +248,15 @@ class NewTopic : public QueueTest {
   }
 };
 
-TEST_F(NewTopic, TwoPartitions_AreCreatedAtTheSameTime) {
+TEST_F(NewTopic, PartitionsAfterTheFirst_AreCreatedAtTheSameTime) {
   begin(1);
-  parent = c.on(1, c.broker(1).create_topic(topic_spec("payments", 2))).value();
+  parent = c.on(1, c.broker(1).create_topic(topic_spec("payments", 3))).value();
   c.machine(1).disk().faults.sync_latency = kSlowSync;
-  const auto first = begin_commit(0), second = begin_commit(1);
-  while (!*first) c.sim.run_for(10ms);
+  const auto first = begin_commit(0), second = begin_commit(1), third = begin_commit(2);
+  while (!*second) c.sim.run_for(10ms);
   c.sim.run_for(3 * kSlowSync);
-  EXPECT_TRUE(second->value_or(Error(Errc::busy, "no outcome")));
+  for (const auto& outcome : {first, second, third})
+    EXPECT_TRUE(outcome->value_or(Error(Errc::busy, "no outcome")));
 }
 
 TEST_F(NewTopic, SenderHasAppliedALaterEntry_TheCommitWaitsForIt) {

@@ -1,6 +1,7 @@
 // Retention ends on time, also in the active segment.
 #include <gmock/gmock.h>
 
+#include "internal/core/model/disks/expiry.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 #include "internal/testing/nodetest/tiered_nodes_for_test.h"
 
@@ -56,13 +57,18 @@ TEST_F(Expiring, QuietPartition_DeliversUntilTheRetentionEndsAndNotAfterIt) {
 }
 
 TEST_F(Expiring, PartitionThatNobodyOpensAfterACrash_LosesItsFiles) {
-  begin_short(1);
-  accept(parent, 2);
+  // The shortest retention that a user can set leaves the least time for the deletion.
+  constexpr std::int64_t kHourMs = 3'600'000;
+  begin_short(1, kHourMs);
+  const Nanos first_sent = c.sim.now();
+  accept(parent, 1);
+  c.sim.run_for(std::chrono::milliseconds(segment_span_ms(kHourMs)) - 1s);
+  accept(parent, 1);
   c.sim.run_for(5s);
   restart(1, false);
-  c.sim.run_for(90s);
-  ASSERT_GT(stored(), 0u);
-  c.sim.run_for(kGoneAfter - 95s);
+  c.sim.run_for(59min);
+  ASSERT_EQ(stored(), 2u);
+  c.sim.run_for(first_sent + 1h + 6min + 10s - c.sim.now());
   EXPECT_EQ(stored(), 0u);
   EXPECT_THAT(take(parent), IsEmpty());
 }
@@ -72,8 +78,8 @@ TEST_F(Expiring, MessagesThatExpireWhileTheNodeIsDown_AreNotDeliveredAtItsStart)
   accept(parent, 2);
   c.sim.run_for(5s);
   c.machine(2).kill(sim::Machine::Kill::process_exit);
-  c.machine(2).boot_after(90s);
-  c.sim.run_for(89s);
+  c.machine(2).boot_after(140s);  // after a crash, the segment counts as a minute younger
+  c.sim.run_for(139s);
   for (const Nanos end = c.sim.now() + 10s; c.sim.now() < end; c.sim.run_for(50ms)) {
     const auto got = consume_once(c, 1, parent);
     ASSERT_TRUE(!got || got.value().empty());

@@ -32,7 +32,10 @@ class GuardedReplicas : public testing::Test, public Cluster {
     sim.run_for(5s);
   }
   std::optional<Bytes> log_on(int node) {
-    return machine(node).disk().seen_bytes(join_path(kDirectory, seglog::segment_name(Offset(0))));
+    auto bytes =
+        machine(node).disk().seen_bytes(join_path(kDirectory, seglog::segment_name(Offset(0))));
+    if (bytes) bytes->resize(as_chars(*bytes).find_last_not_of('\0') + 1);  // without its padding
+    return bytes;
   }
   void cut_power(std::initializer_list<int> nodes, const std::function<void()>& meanwhile) {
     sim.run_for(7s);
