@@ -71,15 +71,20 @@ TEST_F(PaddedFiles, QuietPartition_LosesItsZerosOnEveryReplicaWithinAMinute) {
     return count;
   };
   MessageIdSource ids(3, 4);
+  sim::Rng random(1);
   for (int round = 0; round < 2; ++round) {
-    for (int n = 0; n < 15; ++n) {
-      Message message = *message_for(parent, PartitionId(0), std::string(900, 'x'));
+    for (int n = 0; n < 12; ++n) {
+      // Only a write that leaves its block brings more zeros.
+      std::string payload(kPaddingBlockBytes, 'x');
+      for (char& byte : payload) byte = static_cast<char>(random.range(1, 255));
+      Message message = *message_for(parent, PartitionId(0), std::move(payload));
       message.id = ids.next(UnixMillis(1));
       ASSERT_TRUE(c.on(1, c.broker(1).send({std::make_shared<const Message>(std::move(message))})));
       ASSERT_EQ(consume_all(c, 1, parent).size(), 1U);
     }
-    c.sim.run_for(20s);
     ASSERT_EQ(padded_files(), 6);
+    c.sim.run_for(20s);
+    ASSERT_GE(padded_files(), 4);  // an owner may send its followers the whole journal again
     const std::string log = cat("/data/topics/payments/p00000/", seglog::segment_name(Offset(0)));
     const UnixMillis written = disk().stat(log).value().mtime;
     c.sim.run_for(20s);
