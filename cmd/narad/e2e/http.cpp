@@ -58,6 +58,8 @@ bool Http::connect() {
   tls_ = SSL_new(context);
   SSL_set_fd(tls_, fd_);
   SSL_set_max_proto_version(tls_, *tls_version_max_);
+  // As in most clients. A system's own preference for P-384 would cost ten times as much.
+  SSL_set1_groups_list(tls_, "X25519:P-256:P-384");
   SSL_clear_mode(tls_, SSL_MODE_AUTO_RETRY);
   if (session_ != nullptr) SSL_set_session(tls_, session_);
   if (SSL_connect(tls_) == 1) return true;
