@@ -17,7 +17,7 @@ Input input_from(std::string_view text) {
 void read_all(std::string_view text) {
   Result<Catalog> catalog = FileReader(input_from(text)).skim();
   if (!catalog) return;
-  Contents contents{std::move(catalog).value(), {}};
+  Contents contents{std::move(catalog).value(), {}, {}};
   FileReader reader(input_from(text));
   for (;;) {
     const auto record = reader.next();
