@@ -26,7 +26,7 @@ std::string copy_text(std::string_view name, const Copy& copy) {
   if (copy.source_hwm) {
     text += cat("   an unfinished copy; the source had reached offset ", *copy.source_hwm, "\n");
   }
-  const Offset committed = std::max(copy.stored_hwm.value_or(copy.first), copy.acked_end);
+  const Offset committed = std::max(copy.first, copy.committed_end);
   if (copy.replicated && committed < copy.end) {
     text += cat("   a replica; its records from offset ", committed,
                 " on may never have been committed\n");

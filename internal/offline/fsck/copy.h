@@ -94,6 +94,7 @@ struct Copy {
   std::uint64_t records = 0;    // intact
   std::uint64_t bytes = 0;      // of segments
   std::uint64_t cut_bytes = 0;  // of files that recovery took out of the log
+  Offset committed_end{0};      // as far as the `hwm` file or the acks prove
 
   std::optional<Offset> consumer_position;  // every record below it is acked
   std::uint64_t acked_ahead = 0;            // acked records above that position

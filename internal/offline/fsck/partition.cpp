@@ -88,6 +88,8 @@ class PartitionCheck {
       scan_sealed(reader, segments_[n], segments_[n + 1].base);
     }
     const std::optional<Offset> hwm = scan_active(reader, segments_.back());
+    copy_.committed_end =
+        std::max(hwm_ ? hwm_->hwm : Offset(0), std::min(acked_end_, copy_.end_offset));
     reader.judge_receipt(copy_);
     // The other files can be checked only against a log whose end is known.
     if (!hwm) return;

@@ -4,10 +4,8 @@
 #include <optional>
 
 #include "internal/offline/fsck/survey.h"
-#include "internal/storage/delivery/stored_state.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/file_source.h"
-#include "pkg/seglog/hwm.h"
 #include "pkg/seglog/names.h"
 
 namespace narad::fsck {
@@ -58,18 +56,6 @@ std::optional<Offset> first_difference(HeaderCursor& a, HeaderCursor& b, Offset 
   return std::nullopt;
 }
 
-// The `hwm` file may lag behind the acks.
-Offset stored_watermark(FileSystem& fs, const Copy& copy) {
-  const delivery::StoredStateQuery query{
-      .identity = copy.incarnation.value_or(Incarnation(0)).value(), .tolerant = true};
-  const Offset acked =
-      std::min(delivery::read_stored_state(fs, copy.path, query).value().reach(), copy.end_offset);
-  const auto bytes = read_file(fs, join_path(copy.path, seglog::kHwmName), kSmallFileBytesMax);
-  if (!bytes) return acked;
-  return std::max(acked,
-                  seglog::decode_hwm_file(bytes.value()).value.value_or(seglog::HwmValue{}).hwm);
-}
-
 }  // namespace
 
 void compare_replicas(Unit& unit, const Unit& other, bool after_promotion) {
@@ -91,8 +77,7 @@ void compare_replicas(Unit& unit, const Unit& other, bool after_promotion) {
   Counters counters;
   ReadOnlyFs own_fs(*unit.fs, counters);
   ReadOnlyFs other_fs(*other.fs, counters);
-  const Offset committed =
-      std::min(stored_watermark(own_fs, unit.copy), stored_watermark(other_fs, other.copy));
+  const Offset committed = std::min(unit.copy.committed_end, other.copy.committed_end);
   const auto names = own_fs.list(unit.copy.path);
   for (const std::string& name : names ? names.value() : std::vector<std::string>()) {
     const auto base = seglog::parse_log_file_name(name, seglog::kSegmentSuffix);

@@ -46,6 +46,17 @@ class StoppedReplicas : public testing::Test, public node::Cluster, public Opera
     ASSERT_TRUE(sim.run_until([&] { return all_ready(); }, 2min));
   }
   sim::SimFs& disk() { return machine(follower).disk(); }
+  // Gives a frame of the follower another origin, with a valid checksum. Returns its offset.
+  Offset change_a_frame() {
+    Bytes bytes = disk().seen_bytes(segments[1]).value_or(Bytes());
+    const seglog::ControlCheck first = seglog::decode_control_frame(bytes);
+    const auto frame = std::span(bytes).subspan(first.frame_bytes);
+    seglog::FrameHeader header = seglog::decode_header(frame, first.control.log).header;
+    header.origin = OriginId(1);
+    seglog::encode_header(header, first.control.log, frame);
+    EXPECT_TRUE(replace_file(disk(), segments[1], bytes));
+    return header.base;
+  }
 
   // Checks all nodes, and returns the codes of the problems.
   std::vector<std::string> problems() {
@@ -99,15 +110,19 @@ TEST_F(StoppedReplicas, FollowerWithoutItsLog_IsReported) {
 }
 
 TEST_F(StoppedReplicas, IntactFrameThatDiffers_IsReported) {
-  Bytes bytes = disk().seen_bytes(segments[1]).value_or(Bytes());
-  const seglog::ControlCheck first = seglog::decode_control_frame(bytes);
-  const auto frame = std::span(bytes).subspan(first.frame_bytes);
-  seglog::FrameHeader header = seglog::decode_header(frame, first.control.log).header;
-  header.origin = OriginId(1);
-  seglog::encode_header(header, first.control.log, frame);
-  ASSERT_TRUE(replace_file(disk(), segments[1], bytes));
+  const Offset changed = change_a_frame();
   EXPECT_THAT(problems(), ElementsAre("replicas_differ")) << text;
-  EXPECT_THAT(text, HasSubstr(cat("differ from offset ", header.base, " on")));
+  EXPECT_THAT(text, HasSubstr(cat("differ from offset ", changed, " on")));
+}
+
+TEST_F(StoppedReplicas, FrameThatOnlyTheAcksShowAsCommitted_IsComparedToo) {
+  start_all();
+  ASSERT_FALSE(node::consume_all(*this, 1, topic).empty());
+  sim.run_for(5s);
+  stop_all();
+  ASSERT_TRUE(disk().remove(directory + "/hwm"));
+  change_a_frame();
+  EXPECT_THAT(problems(), testing::Contains("replicas_differ")) << text;
 }
 
 TEST_F(StoppedReplicas, DamagedFollower_RepairKeepsItsLogAndTheClusterRestoresIt) {

@@ -139,7 +139,7 @@ class Describer {
       remark(path_of(seglog::kHwmName), "belongs to another log");
       hwm_.reset();
     }
-    if (hwm_) copy_.stored_hwm = hwm_->hwm;
+    if (hwm_) copy_.stored_hwm = copy_.committed_end = hwm_->hwm;
     if (staging_ && !hwm_) copy_.source_hwm = staging_->highest_hwm;
   }
 
@@ -283,7 +283,7 @@ class Describer {
         delivery::read_stored_state(fs_, copy_.directory, query).value();
     copy_.remarks.insert(copy_.remarks.end(), stored.ack_problems.begin(),
                          stored.ack_problems.end());
-    copy_.acked_end = stored.reach();
+    copy_.committed_end = std::max(copy_.committed_end, stored.reach());
     has_damaged_acks_ = !stored.ack_problems.empty();
     const bool journal_is_damaged = stored.journal.readability != delivery::Readability::intact;
     for (const std::string& problem :
@@ -319,7 +319,7 @@ class Describer {
       const bool newest = source == &listing()->segments.back();
       return std::max(end, newest ? listing()->hwm : (source + 1)->base);
     }
-    return std::max(end, copy_.acked_end);
+    return std::max(end, copy_.committed_end);
   }
 
   void find_settled_mark() {

@@ -66,7 +66,7 @@ struct Copy {
   std::optional<MissingStart> missing_start;
   bool missing_end = false;
   std::optional<Offset> stored_hwm;  // from a valid `hwm` file of this log
-  Offset acked_end{0};               // see StoredState::reach(); that file may lag behind it
+  Offset committed_end{0};           // as far as that file or the acks prove
   bool replicated = false;           // the log has epoch markers
   seglog::Markers markers;           // the latest, as far as the last segment shows them
   bool may_lack_markers = false;     // damage in that segment may hide one

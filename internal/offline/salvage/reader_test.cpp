@@ -99,6 +99,15 @@ TEST_F(CopyReader, CompressedFramesAboveTheStoredWatermark_AreOrdinaryRecords) {
   EXPECT_EQ(all.records.back().payload, payload_of(59));
 }
 
+TEST_F(CopyReader, AcksAboveTheStoredWatermark_ProveThatTheirRecordsWereCommitted) {
+  fill_copy(fs, {.clean = false});
+  put(fs, "/data/topics/orders/topic.incarnation", "0000000000000abc\n");
+  ASSERT_LT(copy().committed_end, Offset(59));
+  auto opened = must(delivery::ConsumerFiles::open(fs, kCopy, kIncarnation.value(), Offset(60)));
+  must(opened.files->snapshot({Offset(0), {{Offset(58), Offset(59)}}}));
+  EXPECT_EQ(copy().committed_end, Offset(59));
+}
+
 TEST_F(CopyReader, DamagedFramesAndAMissingSegment_AreGapsWithTheirOffsets) {
   fill_copy(fs, {.end = 80});
   flip(segment(0), frame_at(1) + 100);

@@ -71,8 +71,8 @@ Result<void> create_partition_directory(FileSystem& fs, const Disk& disk, const 
   if (!has_work) {
     NARAD_TRY(make_directories(fs, work));
   }
-  // The rename has a source directory of its own. If another thread synced that directory
-  // meanwhile, btrfs could log both names, and would then not mount after a power failure.
+  // The rename has a source directory of its own, which no other thread syncs. With a shared one,
+  // btrfs has logged both names of the new directory, and did not mount after a power failure.
   const std::string source =
       join_path(work, cat("@new-", to_hex16(xxh3(as_bytes(id.topic), 0)), '-', id.partition));
   const std::string aside = join_path(source, "new");

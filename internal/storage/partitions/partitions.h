@@ -234,6 +234,7 @@ class Partitions {
   //   (`data_missing`), the node is stopping, or opening the files failed.
   Task<Result<Pin>> open(TopicPartition id, Incarnation incarnation, OpenFor purpose);
 
+  ReplicaHost* replica_host() const { return host_; }
   // `host` may be null. Replicated partitions that are opened without one take no commits.
   void replicate_with(ReplicaHost* host) {
     host_ = host;

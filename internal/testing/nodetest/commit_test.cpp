@@ -361,6 +361,23 @@ TEST_F(NewReplicas, OwnerLosesPowerBeforeItsLogIsStored_TheFollowersEmptyLogsGiv
   EXPECT_EQ(consume_all(c, 1, parent).size(), 1U);
 }
 
+TEST_F(NewReplicas, EmptyLogArrivesAfterTheRecords_TheFollowerKeepsThem) {
+  accept(parent, 3);
+  wait_until([&] { return row(parent).used; });
+  c.sim.run_for(5s);
+  const LogId log = log_on(1);
+  storage::ReplicaHost& host = *c.running(1).node.partitions().replica_host();
+  for (const LogId late : {log, LogId(log.value() + 1)}) {
+    host.owner_creates({"orders", PartitionId(0)}, row(parent), late);
+    expect_one_log_without_quarantine();
+    EXPECT_EQ(log_on(2), log);
+    EXPECT_EQ(row(parent).in_sync.size(), 3U);
+  }
+  c.machine(1).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(10s);
+  EXPECT_EQ(consume_all(c, 2, parent).size(), 3U);
+}
+
 // ---- sending during the owner's sync -----------------------------------------------------------
 
 Task<Result<CommitOutcome>> commit_directly(storage::Partitions& partitions, Topic topic,

@@ -235,5 +235,23 @@ TEST(Exemptions, EachRow_QuotesTheManualAndNeedsAFault) {
   }
 }
 
+TEST(Exemptions, FormerOwnerWhoseDiskStalls_IsExcusedOnlyUntilItNoticesTheStall) {
+  const Incident pause{kSilence, {10s, 12s}, {1}, {{{"jobs", 0}, 11s}}};
+  const auto is_excused = [&](Time at, std::optional<Incident> stall) {
+    std::vector<Incident> incidents{pause};
+    if (stall) incidents.push_back(*stall);
+    const Breach breach{.promise = kLeaseHolds,
+                        .home = {{"jobs", 1}},
+                        .moments = {{Moment::Of::change, {at, at}, 1}}};
+    return find_rule(exemptions(), breach, incidents) != nullptr;
+  };
+  const Incident stall{kStalledDisk, {12s, 1min}, {1}};
+  EXPECT_TRUE(is_excused(18s, stall));
+  EXPECT_FALSE(is_excused(20s, stall));
+  EXPECT_FALSE(is_excused(18s, std::nullopt));
+  EXPECT_FALSE(is_excused(18s, Incident{kStalledDisk, {12s, 1min}, {2}}));
+  EXPECT_FALSE(is_excused(18s, Incident{kStalledDisk, {16s, 1min}, {1}}));
+}
+
 }  // namespace
 }  // namespace narad::simtest::swarm
