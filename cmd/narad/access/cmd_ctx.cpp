@@ -46,11 +46,16 @@ int ctx_add(const Arguments& args, Terminal& terminal) {
         if (!password && args.given("user") && can_prompt(terminal)) {
           NARAD_TRY(password, read_password(terminal, "Password to save (may be empty): "));
         }
-        store.contexts[name] = {args.text("server"), args.text("user"), password.value_or(""),
-                                std::move(ca_file)};
+        Connection& context = store.contexts[name];
+        // With a new login, the context can still fall back to the others of its cluster.
+        std::string cluster =
+            same_server(context.server, args.text("server")) ? context.cluster : "";
+        context = {args.text("server"), args.text("user"), password.value_or(""),
+                   std::move(ca_file)};
+        context.cluster = std::move(cluster);
         if (store.current.empty()) store.current = name;
         NARAD_TRY(save_contexts(path, store));
-        const std::string warning = plaintext_login_warning(store.contexts[name]);
+        const std::string warning = plaintext_login_warning(context);
         if (!warning.empty()) complain(terminal, warning);
         return cat("context \"", name, "\" saved (current: ", store.current, ")\n");
       });

@@ -147,7 +147,7 @@ Task<int> promote_group(Session& s, Partitions group, std::string& responses) {
   int status = 0;
   for (std::size_t i = 0; i < group.size(); ++i) {
     const Result<Outcome>& outcome = **outcomes[i];
-    if (wants_text(s)) print_out(s.terminal, texts[i] + "\n");
+    if (wants_text(s)) print_out(s.terminal, cat(to_string(group[i]), ":\n", texts[i], "\n"));
     if (!outcome) {
       const Error error = outcome.error().with_context(to_string(group[i]));
       status = std::max(status, report(s.terminal, error, ExitCodeStyle::operators));

@@ -5,6 +5,7 @@
 
 #include <boost/json.hpp>
 #include <filesystem>
+#include <fstream>
 
 #include "cmd/narad/e2e/cluster.h"
 #include "internal/core/model/feature_level.h"
@@ -308,6 +309,20 @@ TEST_F(Cli, Contexts_SelectTheBroker) {
   EXPECT_THAT(ctx({"ctx", "ls"}).out, HasSubstr("\n* other            http://127.0.0.1:1"));
   EXPECT_EQ(ctx({"ctx", "rm", "other"}).out, "");
   EXPECT_EQ(ctx({"ctx", "rm", "other"}).exit.code, 1);
+}
+
+TEST_F(Cli, ContextIsSavedAgain_ItStaysInItsClusterUnlessItsServerChanges) {
+  const std::string directory = options().env.at("NARAD_CONFIG_DIR");
+  std::filesystem::create_directories(directory);
+  std::ofstream(directory + "/contexts.json")
+      << R"({"contexts":{"n1":{"server":"http://127.0.0.1:1","cluster":"c0ffee"}}})";
+  const auto saved_with = [&](const char* server) {
+    good({"ctx", "add", "n1", "--server", server, "--user", "u"});
+    std::ifstream file(directory + "/contexts.json");
+    return std::string(std::istreambuf_iterator<char>(file), {});
+  };
+  EXPECT_THAT(saved_with("http://127.0.0.1:1"), HasSubstr("c0ffee"));
+  EXPECT_THAT(saved_with("http://127.0.0.1:2"), ::testing::Not(HasSubstr("c0ffee")));
 }
 
 TEST_F(Cli, ServerReport_SumsTopics) {

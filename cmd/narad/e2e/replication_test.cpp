@@ -183,6 +183,7 @@ TEST(ReplicationCommands, LastOwnerNeverReturns_PromotingAllLetsConsumersGoOnBef
     return promote_all("--dry-run").out.find(text) != std::string::npos;
   };
   ASSERT_TRUE(soon([&] { return lists("would become the owner"); }, 60s, 200ms));
+  EXPECT_THAT(promote_all("--dry-run").out, ::testing::ContainsRegex("^t/[0-9]+:\n"));
   const Ran promoted = promote_all("--accept-loss");
   ASSERT_EQ(promoted.exit.code, 0) << promoted.out << promoted.err;
   EXPECT_THAT(consume_all(cluster, "t", producers.accepted_payloads(), 60s), ::testing::IsEmpty());

@@ -206,9 +206,10 @@ std::string describe(const QuorumPlan& plan) {
   for (const FormerMember& member : plan.former_members) {
     const std::size_t owned = member.partitions.size();
     text += cat("  ", member.id, member.voter ? " loses its vote, and" : " has no vote, and",
-                " has the only copy of ", owned == 0 ? "no" : cat(owned),
-                owned == 1 ? " partition" : " partitions", " with messages",
-                owned == 0 ? "\n" : ":\n", wrapped_list(member.partitions, "    "));
+                owned == 0 ? " has no partition's only copy\n"
+                           : cat(" has the only copy of ", owned,
+                                 owned == 1 ? " partition" : " partitions", " with messages:\n"),
+                wrapped_list(member.partitions, "    "));
   }
   const auto votes = [](const FormerMember& member) { return member.voter; };
   if (std::ranges::none_of(plan.former_members, votes)) {
