@@ -90,11 +90,11 @@ Result<std::size_t> save_password(const Session& s, const std::string& password)
   NARAD_TRY(const std::string path, context_path());
   NARAD_TRY(ContextStore store, load_contexts(path));
   const std::map<std::string, Connection> others = other_contexts(s.args);
-  const std::string server = resolve_connection(s.args).server;
   std::size_t changed = 0;
   for (auto& [name, context] : store.contexts) {
     if (context.user != s.args.operand(0) || context.password.empty()) continue;
-    if (!others.contains(name) && !same_server(context.server, server)) continue;
+    const auto is_its = [&](const std::string& one) { return same_server(context.server, one); };
+    if (!others.contains(name) && std::ranges::none_of(s.login.listed, is_its)) continue;
     context.password = password;
     ++changed;
   }

@@ -124,8 +124,15 @@ void show_restored(Session& s, const backup::Catalog& catalog, const backup::Res
     text += cat("Up to ", counted_with_commas(done.possibly_repeated, "message"),
                 " may be stored twice, because a request had to be repeated.\n");
   }
-  if (s.args.flag("paused") && created > 0)
-    text += "The new topics are paused. Start each with narad topic resume.\n";
+  if (s.args.flag("paused") && created > 0) {
+    std::vector<std::string> held;
+    for (const auto& [name, target] : restore.plan().targets) {
+      if (target.action == backup::Action::create && target.topic.paused) held.push_back(name);
+    }
+    text += cat("The new topics are paused. Start each with narad topic resume",
+                held.empty() ? "" : ", except those that were paused in the backup: ", joined(held),
+                ".\n");
+  }
   print_out(s.terminal, text);
 }
 
@@ -252,7 +259,9 @@ Task<Result<int>> restore_backup(Session& s) {
 }
 
 int cluster_restore(const Arguments& a, Terminal& t) {
-  return run_session(a, t, restore_backup, kBackupSession);
+  SessionOptions options = kBackupSession;
+  options.produces = true;
+  return run_session(a, t, restore_backup, options);
 }
 
 }  // namespace

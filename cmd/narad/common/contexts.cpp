@@ -125,8 +125,17 @@ Connection resolve_connection(const Arguments& args, const std::string& password
     return context.empty() ? std::string(otherwise) : context;
   };
   Connection c;
-  c.server = pick(args.text("server"), "NARAD_ADDR", stored.server, kDefaultServer);
-  const bool own = same_server(c.server, stored.server.empty() ? kDefaultServer : stored.server);
+  const std::string address =
+      pick(args.text("server"), "NARAD_ADDR", stored.server, kDefaultServer);
+  for (std::string_view rest = address;; rest.remove_prefix(rest.find(',') + 1)) {
+    c.listed.emplace_back(rest.substr(0, rest.find(',')));
+    if (rest.find(',') == rest.npos) break;
+  }
+  c.server = c.listed.front();
+  const bool own =
+      c.listed.size() > 1
+          ? address == stored.server
+          : same_server(c.server, stored.server.empty() ? kDefaultServer : stored.server);
   c.password = pick(password.empty() ? args.text("password") : password, "NARAD_PASS",
                     own ? stored.password : "", "");
   c.login_withheld = c.password.empty() && !stored.password.empty();

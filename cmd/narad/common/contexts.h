@@ -3,6 +3,7 @@
 // for a command. All functions do blocking file I/O on the calling thread.
 #include <map>
 #include <string>
+#include <vector>
 
 #include "cmd/narad/parsing/parser.h"
 #include "pkg/base/result.h"
@@ -16,6 +17,8 @@ struct Connection {
   std::string ca_file = {};     // verifies an https:// server; empty uses the system's CAs
   bool login_withheld = false;  // the current context has a login, but for another server
   std::string cluster = {};     // equal in the contexts of one cluster; empty if unknown
+  // From resolve_connection(): each server of the comma-separated address, including `server`.
+  std::vector<std::string> listed = {};
 };
 
 // Returns whether two URLs have the same scheme, host, port and base path.
@@ -41,8 +44,7 @@ Result<ContextStore> decode_contexts(std::string text);
 // (NARAD_ADDR, NARAD_USER, NARAD_PASS, NARAD_CAFILE), then the context that --ctx names or else the
 // current one. The default is http://127.0.0.1:7942 without credentials. A context's password is
 // used only for that context's server. An unreadable contexts file is ignored. A `password` that is
-// not empty replaces
-// --password.
+// not empty replaces --password. If the address lists several servers, `server` is the first.
 Connection resolve_connection(const Arguments& args, const std::string& password = {});
 
 // Returns the other contexts of the cluster whose context gives the command its server, by name.

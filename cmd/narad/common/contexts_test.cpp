@@ -98,6 +98,17 @@ TEST_F(Contexts, AnotherServer_DoesNotGetTheLoginOfTheContext) {
   EXPECT_EQ(resolve({}).password, "");
 }
 
+TEST_F(Contexts, ListThatBeginsWithTheServerOfTheContext_DoesNotGetItsLogin) {
+  ContextStore store;
+  store.current = "c";
+  store.contexts["c"] = {"https://a", "admin", "secret"};
+  ASSERT_TRUE(save_contexts(context_path().value(), store));
+  const Connection connection = resolve({"--server", "https://a,https://b"});
+  EXPECT_EQ(connection.server, "https://a");
+  EXPECT_EQ(connection.listed, (std::vector<std::string>{"https://a", "https://b"}));
+  EXPECT_EQ(connection.password, "");
+}
+
 TEST_F(Contexts, NamedContext_ReplacesTheCurrentOneUnlessAVariableWouldOverrideIt) {
   ContextStore store;
   store.current = "a";

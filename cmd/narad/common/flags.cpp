@@ -6,7 +6,8 @@ const std::vector<FlagSpec>& connection_flags() {
   using enum FlagKind;
   static const std::vector<FlagSpec> kFlags = {
       {"server", 's', text, "", "URL",
-       "URL of the broker (default: NARAD_ADDR, then the current context, then "
+       "URL of the broker, or a comma-separated list, of which the first ready node is used "
+       "(default: NARAD_ADDR, then the current context, then "
        "http://127.0.0.1:7942)"},
       {"user", 'u', text, "", "NAME", "username (default: NARAD_USER, then the current context)"},
       {"password", 'p', text, "", "PASSWORD",

@@ -38,6 +38,15 @@ Result<void> complete_login(Connection& connection, const Arguments& args, Termi
   return ok();
 }
 
+// A mistake in a list must not stay hidden until the servers before it are down.
+Result<void> check_listed_servers(const Connection& connection) {
+  if (connection.listed.size() == 1) return ok();
+  for (const std::string& server : connection.listed) {
+    NARAD_TRY(client::parse_server_url(server));
+  }
+  return ok();
+}
+
 Task<int> run_body(Session session, Task<Result<int>> (*body)(Session&), Connection connection) {
   auto result = co_await body(session);
   if (result) co_return result.value();
@@ -117,16 +126,20 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   if (auto login = complete_login(connection, args, terminal); !login) {
     return report(terminal, login.error(), args.command().exit_style);
   }
+  if (auto listed = check_listed_servers(connection); !listed) {
+    return report(terminal, listed.error(), args.command().exit_style);
+  }
   RuntimeOptions runtime_options;
   runtime_options.handle_signals = options.signals;
   runtime_options.log.level = LogLevel::error;
   runtime_options.log.format = LogOptions::Format::text;
   runtime_options.log.fd = 2;
-  if (!other_contexts(args).empty()) {
+  if (connection.listed.size() > 1 || !other_contexts(args).empty()) {
     RuntimeOptions probing = runtime_options;
     probing.handle_signals = false;
     Runtime probes(probing);
-    probes.run(fall_back_if_down(probes.env(), args, terminal, connection));
+    probes.run(fall_back_if_down(probes.env(), args, terminal, connection,
+                                 options.produces ? ReadyFor::producing : ReadyFor::requests));
   }
   Runtime runtime(runtime_options);
   client::ClientOptions client_options;

@@ -26,6 +26,7 @@ struct SessionOptions {
   bool signals = false;                  // the command waits for SIGINT and SIGTERM itself
   std::size_t connections = 8;           // maximum idle connections kept open
   std::uint64_t response_bytes_max = 0;  // 0: the HTTP client's default
+  bool produces = false;  // the command avoids a node that is held for a stop or decommissioned
 };
 
 // Runs `body` on a new event loop and returns its value as the exit status. If `body` fails,

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <csignal>
 #include <filesystem>
+#include <utility>
 
 #include "cmd/narad/e2e/manual_page_for_test.h"
 #include "cmd/narad/e2e/replicas.h"
@@ -21,7 +22,7 @@ using ::testing::Not;
 
 class WorkerProcess : public ::testing::Test {
  protected:
-  explicit WorkerProcess(std::size_t nodes = 1) : cluster_(nodes) {}
+  explicit WorkerProcess(ClusterOptions options = {.nodes = 1}) : cluster_(std::move(options)) {}
   void SetUp() override {
     ASSERT_TRUE(cluster_.start()) << cluster_.why();
     const std::string add = cat(
@@ -275,7 +276,7 @@ TEST_F(WorkerProcess, ProtectedQueue_RefusesEachCommandThatWouldEmptyIt) {
 // The jobs run until the test creates the file `go`.
 class WorkerOnACluster : public WorkerProcess {
  protected:
-  WorkerOnACluster() : WorkerProcess(3) {}
+  WorkerOnACluster() : WorkerProcess({.nodes = 3}) {}
 
   std::unique_ptr<Child> start_six_jobs() {
     output_of("seq 6 | narad pub jobs --lines");
@@ -320,6 +321,49 @@ TEST_F(WorkerOnACluster, AllNodesRestartWhileTheJobsEnd_EachJobRunsOnce) {
   ASSERT_TRUE(accepts_messages());
   finish_twelve_jobs(*worker);
   EXPECT_EQ(output_of("sort -n started | xargs"), "1 2 3 4 5 6 7 8 9 10 11 12\n") << worker->err();
+}
+
+TEST_F(WorkerOnACluster, ListOfServers_GivesAJobTheFirstNodeThatAcceptsItsMessage) {
+  ASSERT_TRUE(soon([&] { return can_lose_a_node(cluster_, "jobs"); }, 120s, 50ms));
+  output_of("narad pub jobs 1; narad cluster safe-to-stop n0 --wait 60s --hold 10m");
+  const std::string list = cat("export NARAD_ADDR=", url(0), ',', url(1), "; ");
+  EXPECT_THAT(sh(list + "narad work jobs --count 1 -- narad pub jobs 2").err,
+              AllOf(HasSubstr("is not ready; using " + url(1)), HasSubstr(": acked")));
+  EXPECT_EQ(sh(list + "narad topic ls").err, "") << "a held node serves other commands";
+  cluster_.node(0).kill9();
+  output_of(list + "narad topic ls");
+}
+
+class WorkerBehindARelay : public WorkerProcess {
+ protected:
+  WorkerBehindARelay() : WorkerProcess({.through_relay = true}) {}
+};
+
+// With a min_in_sync of 1, the old owner reports nothing unusual about its partition.
+TEST_F(WorkerBehindARelay, ItsNodeIsCutOffAndReplacedAsTheOwner_ItFindsTheWaitingJobs) {
+  ASSERT_TRUE(create_with_copies(cluster_, "one", 3, R"("partitions":1,"min_in_sync":1)"));
+  ASSERT_TRUE(soon([&] { return can_lose_a_node(cluster_, "one"); }, 120s, 50ms));
+  const std::string owner = copies_of(cluster_.node(0), "one").at(0).owner;
+  const std::size_t cut = std::stoul(owner.substr(1)), other = (cut + 1) % 3;
+  output_of("narad pub one 0; narad work one --until-empty --count 1 -- true");
+  cluster_.relay().cut_off(cut);
+  ASSERT_TRUE(soon(
+      [&] {
+        const auto copies = copies_of(cluster_.node(other), "one");
+        return !copies.empty() && copies[0].owner != owner;
+      },
+      60s, 50ms));
+  const std::string publish = cat("narad pub one -s ", url(other), ' ');
+  const std::string work = cat("timeout 60 narad work one -s ", url(cut), ',', url(other), ' ');
+  output_of(publish + "first");
+  ASSERT_TRUE(soon(
+      [&] {
+        return sh(cat("narad topic peek one -s ", url(other))).out.find("first") !=
+               std::string::npos;
+      },
+      60s, 100ms));
+  EXPECT_THAT(output_of(work + "--until-empty -- cat"), HasSubstr("first"));
+  EXPECT_EQ(output_of(cat(publish, "second >/dev/null; ", work, "--count 1 -- cat")), "second");
 }
 
 TEST(WorkersPage, EveryCommand_Works) {

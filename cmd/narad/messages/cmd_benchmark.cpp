@@ -184,7 +184,7 @@ Task<Result<int>> run_bench(Session& s) {
 }
 
 int bench(const Arguments& a, Terminal& t) {
-  return run_session(a, t, run_bench, {.connections = kBenchWorkersMax});
+  return run_session(a, t, run_bench, {.connections = kBenchWorkersMax, .produces = true});
 }
 
 }  // namespace

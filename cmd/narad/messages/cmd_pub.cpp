@@ -118,7 +118,7 @@ Task<Result<int>> run_pub(Session& s) {
   co_return 0;
 }
 
-int pub(const Arguments& a, Terminal& t) { return run_session(a, t, run_pub); }
+int pub(const Arguments& a, Terminal& t) { return run_session(a, t, run_pub, {.produces = true}); }
 
 }  // namespace
 

@@ -220,7 +220,7 @@ class IdleWatch {
       NARAD_CO_TRY(failed(topic.error()));
       co_return false;
     }
-    const client::Backlog backlog = client::backlog_of(topic.value(), partition_);
+    const client::Backlog backlog = QueueEnd::backlog_of(topic.value(), partition_);
     const QueueEnd::Verdict verdict = end_.observe(backlog, s_.env.clock.mono());
     if (verdict == QueueEnd::Verdict::unknown) co_return unknown_end(backlog_text(backlog));
     const bool waiting = verdict == QueueEnd::Verdict::waiting;
@@ -532,7 +532,8 @@ CommandSpec sub_command() {
           "delayed message for half a second. It waits for delays to end, for the leases of "
           "other consumers, whose messages may come back, and for the resume of a paused topic "
           "that has such messages. It exits 1 if it is interrupted, or if "
-          "nothing else is left and a partition stays unavailable for 30 seconds. The backlog does "
+          "nothing else is left and a partition stays unavailable, or refuses commits, for 30 "
+          "seconds. The backlog does "
           "not count messages that still wait in an ingress WAL or in a fan-out parent.\n\n"
           "With --peek, the command prints new messages as they arrive without leasing or acking "
           "them, so consumers are not affected. It fails if the owner of a partition is down.",

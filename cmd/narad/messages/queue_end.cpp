@@ -2,6 +2,12 @@
 
 namespace narad::cli {
 
+client::Backlog QueueEnd::backlog_of(client::TopicInfo topic, std::optional<PartitionId> only) {
+  for (client::PartitionStats& partition : topic.stats)
+    partition.complete = partition.complete && partition.commits_wait.empty();
+  return client::backlog_of(topic, only);
+}
+
 QueueEnd::Verdict QueueEnd::observe(const std::optional<client::Backlog>& backlog,
                                     std::chrono::nanoseconds now) {
   // An exhausted message is never delivered from this topic again.

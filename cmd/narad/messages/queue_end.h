@@ -25,6 +25,10 @@ class QueueEnd {
     unknown,     // give up
   };
 
+  // Like client::backlog_of(), but a partition that refuses commits counts as unavailable. Its new
+  // messages wait in ingress WALs, or its owner is cut off and has been replaced.
+  static client::Backlog backlog_of(client::TopicInfo topic, std::optional<PartitionId> only = {});
+
   // Takes the backlog after a consume that returned nothing, or nullopt if either request failed.
   Verdict observe(const std::optional<client::Backlog>& backlog, std::chrono::nanoseconds now);
   // Must be called when a message arrives.

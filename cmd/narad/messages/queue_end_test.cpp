@@ -17,6 +17,14 @@ TEST(QueueEnd, EmptyBacklog_EndsOnlyIfItStaysEmpty) {
   EXPECT_EQ(end.observe(only_exhausted, 5 * QueueEnd::kQuiet), reached);
 }
 
+TEST(QueueEnd, EmptyPartitionThatRefusesCommits_LeavesTheBacklogIncomplete) {
+  client::TopicInfo topic;
+  topic.stats.resize(1);
+  EXPECT_TRUE(QueueEnd::backlog_of(topic).complete());
+  topic.stats[0].commits_wait = "min_in_sync is 2, and the replica on n1 is not available";
+  EXPECT_FALSE(QueueEnd::backlog_of(topic).complete());
+}
+
 TEST(QueueEnd, ReadyLeasedOrDelayedMessage_IsWaitedForWithoutALimit) {
   using client::Backlog;
   for (const auto part : {&Backlog::ready, &Backlog::in_flight, &Backlog::delayed}) {

@@ -8,6 +8,16 @@
 namespace narad::cli::work {
 namespace {
 
+constexpr Nanos kSilentNodeAvoided = std::chrono::seconds(30);
+constexpr Nanos kOtherNodeTimeout = std::chrono::seconds(2);
+
+bool knows_later_owner(const client::TopicInfo& one, const client::TopicInfo& other) {
+  return std::ranges::any_of(one.stats, [&](const client::PartitionStats& partition) {
+    const std::size_t index = partition.index.value();
+    return index >= other.stats.size() || partition.owner_epoch > other.stats[index].owner_epoch;
+  });
+}
+
 std::vector<Connection> connections_of(const Session& s) {
   std::vector<Connection> all;
   const auto add = [&](std::string server, std::string ca_file) {
@@ -15,14 +25,11 @@ std::vector<Connection> connections_of(const Session& s) {
     if (std::ranges::none_of(all, is_known))
       all.push_back({std::move(server), s.login.user, s.login.password, std::move(ca_file)});
   };
-  for (std::string_view rest = s.login.server;; rest.remove_prefix(rest.find(',') + 1)) {
-    add(std::string(rest.substr(0, rest.find(','))), s.login.ca_file);
-    if (rest.find(',') == rest.npos) break;
-  }
-  std::map<std::string, Connection> others = other_contexts(s.args);
+  add(s.login.server, s.login.ca_file);
   // The session may have begun with another context than the current one.
-  if (!others.empty()) others[""] = resolve_connection(s.args);
-  for (const auto& [name, other] : others) {
+  const Connection named = resolve_connection(s.args);
+  for (const std::string& server : named.listed) add(server, named.ca_file);
+  for (const auto& [name, other] : other_contexts(s.args)) {
     if (other.server.starts_with("https:")) add(other.server, other.ca_file);
   }
   return all;
@@ -38,17 +45,25 @@ Result<std::unique_ptr<BrokerNodes>> BrokerNodes::open(const Session& s,
     const std::string warning = plaintext_login_warning(connection);
     if (!warning.empty() && connection.server != s.login.server) complain(s.terminal, warning);
     NARAD_TRY(auto node, ServerClient::open(s.env, connection, options));
-    nodes->nodes_.push_back(std::move(node));
+    nodes->nodes_.push_back({std::move(node)});
   }
   return nodes;
 }
 
 void BrokerNodes::leave(std::size_t node) {
-  if (node == current_) current_ = (current_ + 1) % nodes_.size();
+  if (node != current_) return;
+  current_ = (node + 1) % nodes_.size();
+  for (std::size_t next = current_; next != node; next = (next + 1) % nodes_.size()) {
+    if (env_.clock.mono() < nodes_[next].avoided_until) continue;
+    current_ = next;
+    break;
+  }
 }
 
 template <class T>
 Result<T> BrokerNodes::judged(std::size_t node, Result<T> result) {
+  const bool is_silent = !result && result.error().has(client::kNoResponse);
+  nodes_[node].avoided_until = is_silent ? env_.clock.mono() + kSilentNodeAvoided : Nanos(0);
   if (!result && result.error().code() != Errc::gone && result.error().code() != Errc::conflict)
     leave(node);
   return result;
@@ -56,14 +71,14 @@ Result<T> BrokerNodes::judged(std::size_t node, Result<T> result) {
 
 Task<Result<client::TopicInfo>> BrokerNodes::topic() {
   const std::size_t node = current_;
-  co_return judged(node, co_await nodes_[node]->client().topic(topic_));
+  co_return judged(node, co_await nodes_[node].server->client().topic(topic_));
 }
 
 Task<Result<std::vector<client::Received>>> BrokerNodes::consume(client::ConsumeOptions options) {
   const std::size_t node = current_;
   std::uint32_t unavailable = 0;
   options.unavailable_partitions = &unavailable;
-  auto messages = co_await nodes_[node]->client().consume(topic_, options);
+  auto messages = co_await nodes_[node].server->client().consume(topic_, options);
   // Another node may reach those partitions.
   if (unavailable > 0) leave(node);
   co_return judged(node, std::move(messages));
@@ -73,7 +88,8 @@ Task<Result<void>> BrokerNodes::settle(client::AckMode mode, std::string handle,
                                        client::SettleOptions options, Nanos timeout) {
   const std::size_t node = current_;
   std::vector<std::string> handles{std::move(handle)};
-  auto call = nodes_[node]->client().settle(topic_, mode, std::move(handles), std::move(options));
+  auto call =
+      nodes_[node].server->client().settle(topic_, mode, std::move(handles), std::move(options));
   const auto results = co_await with_timeout(env_, timeout, std::move(call));
   Result<void> outcome = ok();
   if (!results) {
@@ -86,6 +102,27 @@ Task<Result<void>> BrokerNodes::settle(client::AckMode mode, std::string handle,
     outcome = client::error_of_result(results->value().front(), mode);
   }
   co_return judged(node, std::move(outcome));
+}
+
+Task<bool> BrokerNodes::leave_outdated_node(Ask ask) {
+  // The nodes take turns, because the one that is asked may be down or cut off too.
+  std::size_t other = last_compared_;
+  for (std::size_t left = nodes_.size(); left > 0; --left) {
+    last_compared_ = other = (other + 1) % nodes_.size();
+    if (other == current_) continue;
+    auto call = nodes_[other].server->client().topic(topic_);
+    const auto theirs = co_await with_timeout(env_, kOtherNodeTimeout, std::move(call));
+    if (theirs && *theirs) {
+      // The current node is asked last, so that a change in between does not count against it.
+      const auto ours = co_await topic();
+      if (!ours || knows_later_owner(theirs->value(), ours.value())) {
+        current_ = other;
+        co_return true;
+      }
+    }
+    if (ask == Ask::one_other_node) break;
+  }
+  co_return false;
 }
 
 }  // namespace narad::cli::work

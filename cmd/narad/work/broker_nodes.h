@@ -1,6 +1,6 @@
 #pragma once
-// BrokerNodes sends a worker's calls to one node of the cluster, and changes to the next node after
-// a failure. Runs on the session's loop.
+// BrokerNodes sends a worker's calls to one node of the cluster, and changes to another node after
+// a failure, or if its node is out of date. Runs on the session's loop.
 #include <memory>
 #include <string>
 #include <vector>
@@ -22,8 +22,14 @@ class BrokerNodes final : public JobSource {
   Task<Result<std::vector<client::Received>>> consume(client::ConsumeOptions options) override;
   Task<Result<void>> settle(client::AckMode mode, std::string handle, client::SettleOptions options,
                             Nanos timeout) override;
+  Task<bool> leave_outdated_node(Ask ask) override;
 
  private:
+  struct Node {
+    std::unique_ptr<ServerClient> server;
+    Nanos avoided_until{0};  // it has not responded
+  };
+
   // Several calls may fail at one node, which is left only once.
   void leave(std::size_t node);
   template <class T>
@@ -31,8 +37,9 @@ class BrokerNodes final : public JobSource {
 
   Env& env_;
   const std::string topic_;
-  std::vector<std::unique_ptr<ServerClient>> nodes_;
+  std::vector<Node> nodes_;
   std::size_t current_ = 0;
+  std::size_t last_compared_ = 0;
 };
 
 }  // namespace narad::cli::work

@@ -43,6 +43,8 @@ class JobLife {
   // Returns what the caller must do now. Call it until it returns `wait` or `settle`.
   Step next(Time now);
   Time wake_at() const;
+  // The time until which the lease is certain to last.
+  Time leased_until() const { return leased_at_ + limits_.visibility; }
   const Verdict& verdict() const { return *verdict_; }
 
   // The results of the steps `renew` and `start`.

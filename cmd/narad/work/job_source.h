@@ -1,6 +1,7 @@
 #pragma once
 // JobSource is what a worker needs of the broker, for one topic. Each call is one attempt. Runs on
 // the session's loop.
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -10,12 +11,17 @@ namespace narad::cli::work {
 
 class JobSource {
  public:
+  enum class Ask : std::uint8_t { one_other_node, all_other_nodes };
+
   virtual ~JobSource() = default;
   virtual Task<Result<client::TopicInfo>> topic() = 0;
   virtual Task<Result<std::vector<client::Received>>> consume(client::ConsumeOptions options) = 0;
   // Fails with gone if the lease has ended.
   virtual Task<Result<void>> settle(client::AckMode mode, std::string handle,
                                     client::SettleOptions options, Nanos timeout) = 0;
+  // Changes to another node if that knows a later owner of a partition, and returns whether it has.
+  // A node that is cut off keeps serving the partitions that it has lost, without any error.
+  virtual Task<bool> leave_outdated_node(Ask ask) = 0;
 };
 
 }  // namespace narad::cli::work

@@ -20,6 +20,9 @@ constexpr Nanos kRefusalsMax = seconds(5);
 // After the last job must be dead, settlements are repeated for this long.
 constexpr Nanos kLastSettlements = seconds(5);
 constexpr int kSettlementTimeoutsMax = 4;  // of kRenewalTimeout, for one attempt
+constexpr Nanos kNodeCheckEvery = seconds(5);
+// So many settlements are repeated without a place. Further ones keep theirs.
+constexpr std::size_t kOverdueMax = 256;
 
 bool is_refusal(const Error& error) {
   const Errc code = error.code();
@@ -59,6 +62,9 @@ struct Worker::Held : Job {
 
   JobLife life;
   const std::uint64_t number;
+  std::string handle = message.receipt_handle;  // of its latest lease
+  bool is_acking = false;                       // the ack is outstanding, or has succeeded
+  bool is_overdue = false;  // its lease has passed, and its settlement is still repeated
 };
 
 Worker::Worker(Env& env, WorkerOptions options, JobSource& source, JobRunner& runner, Log log)
@@ -74,6 +80,7 @@ Worker::Worker(Env& env, WorkerOptions options, JobSource& source, JobRunner& ru
 // ---- leasing -----------------------------------------------------------------------------------
 
 Task<Result<void>> Worker::run() {
+  tasks_.spawn("watch the node", watch_node());
   const Result<void> leased = co_await lease_until_done();
   if (!leased) {
     failure_ = leased.error();
@@ -111,8 +118,19 @@ Task<Result<void>> Worker::read_topic() {
   co_return ok();
 }
 
+// It runs while all places are busy too, because an outdated node grants renewals that do not
+// count.
+Task<void> Worker::watch_node() {
+  for (;;) {
+    co_await sleep_for(env_, kNodeCheckEvery);
+    (void)co_await source_.leave_outdated_node(JobSource::Ask::one_other_node);
+  }
+}
+
+std::size_t Worker::busy_places() const { return held_.size() - overdue_; }
+
 std::size_t Worker::free_places() const {
-  const std::size_t places = options_.concurrency - held_.size();
+  const std::size_t places = options_.concurrency - busy_places();
   if (options_.count == 0) return places;
   return std::min<std::uint64_t>(places, options_.count + unstarted_ - leased_);
 }
@@ -145,6 +163,7 @@ Task<Result<bool>> Worker::poll() {
       .visibility = options_.visibility,
       .limits_reached = &limits};
   const Nanos asked_at = env_.clock.boot();
+  const HeldSet held_before = held_;
   auto messages = co_await source_.consume(options);
   if (!messages) {
     may_be_new_topic_ = may_be_new_topic_ || messages.error().code() == Errc::not_found;
@@ -156,35 +175,56 @@ Task<Result<bool>> Worker::poll() {
   if (!std::exchange(trouble_, {}).empty()) log_("leasing again");
   if (!limits.empty() && std::exchange(limits_reached_, limits) != limits)
     log_(cat("notice: messages are held back by: ", limits));
-  for (client::Received& message : messages.value()) {
-    const auto held =
-        std::make_shared<Held>(env_, std::move(message), JobLife(limits_, asked_at), ++leased_);
-    if (stop_at_) held->life.stop_at(*stop_at_);
-    held_.emplace(held->number, held);
-    tasks_.spawn("job", see_through(held));
-  }
-  if (!held_.empty()) end_.reset();
-  if (!options_.until_empty || !held_.empty() || stop_at_) co_return false;
+  for (client::Received& message : messages.value())
+    accept(std::move(message), asked_at, held_before);
+  if (busy_places() > 0) end_.reset();
+  if (!options_.until_empty || busy_places() > 0 || stop_at_) co_return false;
   const auto topic = co_await source_.topic();
   if (!topic) {
     NARAD_CO_TRY(co_await outlast(topic.error()));
     co_return false;
   }
-  const client::Backlog backlog = client::backlog_of(topic.value());
+  const client::Backlog backlog = QueueEnd::backlog_of(topic.value());
   const QueueEnd::Verdict verdict = end_.observe(backlog, env_.clock.mono());
-  if (verdict != QueueEnd::Verdict::unknown) co_return verdict == QueueEnd::Verdict::reached;
+  if (verdict == QueueEnd::Verdict::reached)
+    co_return !co_await source_.leave_outdated_node(JobSource::Ask::all_other_nodes);
+  if (verdict != QueueEnd::Verdict::unknown) co_return false;
   co_return Error(Errc::unavailable,
                   cat("cannot tell whether the queue is empty: ", backlog_text(backlog)));
 }
 
-Task<Result<void>> Worker::outlast(Error error) {
-  const Nanos now = env_.clock.mono();
-  if (!is_refusal(error)) {
-    refused_since_.reset();
-  } else if (!refused_since_) {
-    refused_since_ = now;
+void Worker::accept(client::Received message, Nanos asked_at, const HeldSet& held_before) {
+  for (const auto& [number, held] : held_before) {
+    const client::Received& known = held->message;
+    if (held->is_acking && known.id == message.id && known.partition == message.partition &&
+        known.offset == message.offset) {
+      held->handle = std::move(message.receipt_handle);
+      return;
+    }
   }
-  if (refused_since_ && (!has_consumed_ || now - *refused_since_ >= kRefusalsMax)) co_return error;
+  const auto held =
+      std::make_shared<Held>(env_, std::move(message), JobLife(limits_, asked_at), ++leased_);
+  if (stop_at_) held->life.stop_at(*stop_at_);
+  held_.emplace(held->number, held);
+  tasks_.spawn("job", see_through(held));
+}
+
+// Other failures leave the timer running, because the calls may alternate between a node that
+// refuses them and one that is down.
+bool Worker::stops_after(const Error& error) {
+  if (!is_refusal(error)) return false;
+  const Nanos now = env_.clock.mono();
+  if (!refused_since_) refused_since_ = now;
+  if (has_consumed_ && now - *refused_since_ < kRefusalsMax) return false;
+  if (!stop_at_ && busy_places() > 0) log_(cat("stopping, because of ", error.text()));
+  if (!failure_) failure_ = error;
+  stop_within(options_.grace);
+  return true;
+}
+
+Task<Result<void>> Worker::outlast(Error error) {
+  if (stops_after(error)) co_return error;
+  const Nanos now = env_.clock.mono();
   if (options_.until_empty && held_.empty() &&
       end_.observe(std::nullopt, now) == QueueEnd::Verdict::unknown)
     co_return error.with_context("cannot tell whether the queue is empty");
@@ -252,11 +292,12 @@ Task<void> Worker::see_through(HeldPtr held) {
   }
   const client::Received& message = held->message;
   std::string words = "stopped";
-  if (verdict.ending != Ending::lost) words = co_await settle(message.receipt_handle, verdict);
+  if (verdict.ending != Ending::lost) words = co_await settle(held);
   may_be_new_topic_ = may_be_new_topic_ || verdict.ending == Ending::lost;
   log_(cat("job ", message.id.text(), ", delivery ", message.delivery_count, ", ",
            short_duration(took), ": ", words, verdict.reason.empty() ? "" : ": ", verdict.reason));
   held_.erase({held->number, held});
+  if (held->is_overdue) --overdue_;
   changed_.notify_all();
 }
 
@@ -269,29 +310,40 @@ Task<void> Worker::run_job(HeldPtr held) {
 Task<void> Worker::renew(HeldPtr held) {
   using Renewal = JobLife::Renewal;
   const client::SettleOptions options{.visibility = options_.visibility, .late = true};
-  const Result<void> renewed = co_await source_.settle(
-      client::AckMode::extend, held->message.receipt_handle, options, kRenewalTimeout);
-  held->life.on_renewal(renewed                                ? Renewal::granted
-                        : renewed.error().code() == Errc::gone ? Renewal::lease_gone
-                                                               : Renewal::failed);
+  const Result<void> renewed =
+      co_await source_.settle(client::AckMode::extend, held->handle, options, kRenewalTimeout);
+  const Renewal result = renewed                                ? Renewal::granted
+                         : renewed.error().code() == Errc::gone ? Renewal::lease_gone
+                                                                : Renewal::failed;
+  held->life.on_renewal(result);
+  if (result == Renewal::failed) {
+    (void)stops_after(renewed.error());
+  } else {
+    refused_since_.reset();
+  }
   held->changed.notify_all();
 }
 
-Task<std::string> Worker::settle(std::string handle, Verdict verdict) {
+Task<std::string> Worker::settle(HeldPtr held) {
+  Verdict verdict = held->life.verdict();
   SettleCall call = call_for(verdict, options_.snooze);
-  std::optional<Nanos> refused_since;
+  held->is_acking = verdict.ending == Ending::ack;
   bool may_have_arrived = false;
   for (int attempt = 1;; ++attempt) {
     const Deadline next = Deadline::after(env_, kWorkerRetry);
     const Nanos timeout =
         kRenewalTimeout * (stop_at_ ? 1 : std::min(attempt, kSettlementTimeoutsMax));
+    const std::string handle = held->handle;
     const Result<void> done = co_await source_.settle(call.mode, handle, call.options, timeout);
+    if (done || done.error().code() == Errc::gone) refused_since_.reset();
     if (done) co_return call.words;
     const Error& error = done.error();
     may_be_new_topic_ = true;
     if (error.code() == Errc::gone) {
       if (call.mode == client::AckMode::ack && client::gone_code(error) == client::kAlreadyAcked)
         co_return call.words;
+      if (handle != held->handle) continue;  // see accept()
+      held->is_acking = false;
       co_return cat(may_have_arrived ? "perhaps " : "not ", call.words, ", its lease has ended");
     }
     // The topic has no dead-letter topic, or the cluster cannot snooze.
@@ -304,11 +356,18 @@ Task<std::string> Worker::settle(std::string handle, Verdict verdict) {
     }
     may_have_arrived = may_have_arrived || client::may_have_taken_effect(error);
     const Nanos now = env_.clock.boot();
-    refused_since = is_refusal(error) ? std::optional(refused_since.value_or(now)) : std::nullopt;
-    if ((refused_since && now - *refused_since >= kRefusalsMax) ||
-        (stop_at_ && now >= *stop_at_ + kKillDelay + kLastSettlements)) {
+    if (stops_after(error) || (stop_at_ && now >= *stop_at_ + kKillDelay + kLastSettlements)) {
       ++unanswered_;
+      held->is_acking = false;
       co_return cat("not ", call.words, " (", error.text(), ")");
+    }
+    // The partition may stay away for long. A late ack can still keep the job from running again.
+    if (!held->is_overdue && now >= held->life.leased_until() && overdue_ < kOverdueMax) {
+      held->is_overdue = true;
+      ++overdue_;
+      log_(cat("job ", held->message.id.text(), " is not ", call.words, " yet (", error.text(),
+               "); trying again, while other jobs may take its place"));
+      changed_.notify_all();
     }
     if (!next.passed(env_)) co_await sleep_for(env_, next.left(env_));
   }

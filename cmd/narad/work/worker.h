@@ -41,12 +41,20 @@ class Worker {
  private:
   struct Held;
   using HeldPtr = std::shared_ptr<Held>;
+  using HeldSet = std::set<std::pair<std::uint64_t, HeldPtr>>;  // in the order of their arrival
 
   Task<Result<void>> read_topic();
   Task<Result<void>> lease_until_done();
+  std::size_t busy_places() const;
   std::size_t free_places() const;
+  Task<void> watch_node();
   // Returns whether the end of the queue is reached.
   Task<Result<bool>> poll();
+  // Starts the message's job, unless that has succeeded here, and its ack was outstanding during
+  // the consume. `held_before` has the messages that were held when the consume began.
+  void accept(client::Received message, Nanos asked_at, const HeldSet& held_before);
+  // Notes that a call has failed. Returns whether the worker stops, because refusals have lasted.
+  bool stops_after(const Error& error);
   // Waits before the next attempt, or returns the error if there must be none.
   Task<Result<void>> outlast(Error error);
   Task<void> pause(Nanos time);
@@ -58,7 +66,7 @@ class Worker {
   Task<void> run_job(HeldPtr held);
   Task<void> renew(HeldPtr held);
   // Repeats the settlement until it is answered. Returns the words for the log.
-  Task<std::string> settle(std::string handle, Verdict verdict);
+  Task<std::string> settle(HeldPtr held);
 
   Env& env_;
   const WorkerOptions options_;
@@ -66,8 +74,9 @@ class Worker {
   JobRunner& runner_;
   const Log log_;
   JobLimits limits_;
-  std::set<std::pair<std::uint64_t, HeldPtr>> held_;  // in the order of their arrival
+  HeldSet held_;
   std::uint64_t leased_ = 0, unstarted_ = 0, unanswered_ = 0;
+  std::size_t overdue_ = 0;       // the messages of `held_` that have given up their places
   std::optional<Nanos> stop_at_;  // the end of the grace
   bool was_interrupted_ = false;
   std::optional<Error> failure_;
@@ -76,6 +85,8 @@ class Worker {
   bool may_be_new_topic_ = true;
   bool has_warned_ = false;
   bool has_consumed_ = false;
+  // The first refusal of any call since a consume, a renewal or a settlement was last served.
+  // Reading the topic does not reset it, because that may be allowed while consuming is not.
   std::optional<Nanos> refused_since_;
   std::string trouble_, limits_reached_;
   QueueEnd end_;

@@ -6,6 +6,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <utility>
 
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
@@ -27,6 +28,7 @@ struct ModelJob {
   bool was_given_back = true, is_settled = false;
   int failures = 0, runs = 0, running = 0, successes = 0;
   std::string reason = {};
+  bool is_away = false;  // its partition is
 
   bool is_leased(Nanos now) const { return !was_given_back && now < leased_until; }
 };
@@ -40,6 +42,8 @@ class QueueModel final : public JobSource, public JobRunner {
   Nanos down_from{0}, down_until{0};  // no call is answered meanwhile
   unsigned faults_percent = 0;        // of calls that fail before or after their effect
   std::optional<Error> refusal;
+  bool has_dead_node = false;  // every second refusal is a connection error instead
+  bool is_outdated = false;    // the node shows an empty queue
   int running = 0, running_max = 0;
 
   Task<Result<client::TopicInfo>> topic() override {
@@ -48,7 +52,8 @@ class QueueModel final : public JobSource, public JobRunner {
     info.partitions = info.max_deliveries = 1;
     info.ordered = ordered;
     info.stats.resize(1);
-    info.stats[0].backlog = std::ranges::count(jobs, false, &ModelJob::is_settled);
+    info.stats[0].backlog =
+        is_outdated ? 0 : std::ranges::count(jobs, false, &ModelJob::is_settled);
     co_return info;
   }
 
@@ -59,6 +64,7 @@ class QueueModel final : public JobSource, public JobRunner {
     for (const Nanos end = now() + options.wait; messages.empty() && now() < end;) {
       for (std::size_t i = 0; i < jobs.size() && messages.size() < options.max; ++i) {
         ModelJob& job = jobs[i];
+        if (is_outdated || job.is_away) continue;
         if (job.is_settled || job.is_leased(now()) || job.due > now()) continue;
         EXPECT_TRUE(!ordered || job.running == 0) << "job " << i << " has outlasted its lease";
         job.failures += job.was_given_back ? 0 : 1;
@@ -80,6 +86,8 @@ class QueueModel final : public JobSource, public JobRunner {
     NARAD_CO_TRY(co_await travel(timeout / 2));
     co_return outcome;
   }
+
+  Task<bool> leave_outdated_node(Ask) override { co_return std::exchange(is_outdated, false); }
 
   Task<Result<void>> check_ready() override {
     co_return is_listening ? Result<void>(ok()) : Error(Errc::unavailable, "nothing listens");
@@ -105,6 +113,8 @@ class QueueModel final : public JobSource, public JobRunner {
   Nanos now() const { return env_.clock.mono(); }
 
   Task<Result<void>> travel(Nanos timeout) {
+    if (refusal && has_dead_node && ++refused_ % 2 == 0)
+      co_return Error(Errc::unavailable, "connection refused");
     if (refusal) co_return *refusal;
     const bool fails =
         (now() >= down_from && now() < down_until) || env_.random.next() % 100 < faults_percent;
@@ -117,6 +127,7 @@ class QueueModel final : public JobSource, public JobRunner {
   Result<void> apply(AckMode mode, const std::string& handle,
                      const client::SettleOptions& options) {
     ModelJob& job = jobs[std::stoul(handle)];
+    if (job.is_away) return Error(Errc::unavailable, "the owner is down");
     const bool is_latest = handle.ends_with(cat(':', job.lease));
     const bool is_live = is_latest && job.is_leased(now());
     const bool is_late = options.late && !ordered;
@@ -141,6 +152,7 @@ class QueueModel final : public JobSource, public JobRunner {
   }
 
   Env& env_;
+  int refused_ = 0;
 };
 
 class SimulatedWorker : public ::testing::Test {
@@ -318,6 +330,56 @@ TEST_F(SimulatedWorker, Refusal_EndsItAtTheStartAndLaterOnlyIfItLasts) {
   const Nanos began = now();
   EXPECT_EQ(run().error().code(), Errc::forbidden);
   EXPECT_GT(now() - began, 1min);
+}
+
+TEST_F(SimulatedWorker, RefusalWhileEveryPlaceIsBusy_StopsIt) {
+  queue.jobs = {{.takes = 1h}};
+  options.grace = 1s;
+  at.emplace(10s, [&] { queue.refusal = Error(Errc::not_found, "no such topic"); });
+  const Nanos began = now();
+  EXPECT_EQ(run().error().code(), Errc::not_found);
+  EXPECT_LT(now() - began, 20s);
+}
+
+TEST_F(SimulatedWorker, RefusalsBetweenConnectionErrors_StopIt) {
+  options.until_empty = false;
+  queue.has_dead_node = true;
+  at.emplace(10s, [&] { queue.refusal = Error(Errc::unauthenticated, "wrong password"); });
+  stop_after(20s);
+  const Result<void> ended = run();
+  ASSERT_FALSE(ended);
+  EXPECT_EQ(ended.error().code(), Errc::unauthenticated);
+}
+
+TEST_F(SimulatedWorker, OutdatedNode_IsLeft) {
+  queue.jobs.resize(1);
+  queue.is_outdated = true;
+  options.until_empty = false;
+  stop_after(10s);
+  ASSERT_TRUE(run());
+  EXPECT_TRUE(queue.jobs[0].is_settled);
+}
+
+TEST_F(SimulatedWorker, EmptyQueueOfAnOutdatedNode_IsNotTheEnd) {
+  queue.jobs.resize(1);
+  queue.is_outdated = true;
+  ASSERT_TRUE(run());
+  EXPECT_TRUE(queue.jobs[0].is_settled);
+}
+
+TEST_F(SimulatedWorker, AckThatItsPartitionCannotTake_FreesItsPlaceAndRepeatsNoJob) {
+  for (const bool ordered : {false, true}) {
+    queue.ordered = ordered;
+    queue.jobs = {{.takes = 2s}, {}};
+    at = {{1s, [&] { queue.jobs[0].is_away = true; }},
+          {10s, [&] { EXPECT_TRUE(queue.jobs[1].is_settled); }},
+          {60200ms, [&] { queue.jobs[0].is_away = false; }}};
+    ASSERT_TRUE(run());
+    EXPECT_TRUE(queue.jobs[0].is_settled);
+    EXPECT_EQ(queue.jobs[0].lease, 2U) << "the consume was meant to come before the ack";
+    EXPECT_EQ(queue.jobs[0].runs, 1);
+  }
+  EXPECT_THAT(log, ::testing::HasSubstr("is not acked yet (the owner is down)"));
 }
 
 // Two workers share the jobs. Each is stopped once, and then replaced. So is one that has given up
