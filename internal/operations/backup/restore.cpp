@@ -5,6 +5,7 @@
 
 #include "internal/core/model/messages/attributes.h"
 #include "internal/messages/formats/salvaged.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/json/fields.h"
@@ -42,11 +43,30 @@ std::optional<std::uint64_t> records_of(const TopicBackupState& state) {
   return sum;
 }
 
+void add_notes(RestoreProgress& progress, std::vector<std::string> notes) {
+  Names known(progress.notes.begin(), progress.notes.end());
+  for (std::string& note : notes) {
+    // resume_topic() reports the pauses that last.
+    if (!note.ends_with("until narad topic resume") && known.insert(note).second)
+      progress.notes.push_back(std::move(note));
+  }
+}
+
 Error another_restore(std::string_view why) { return Error(Errc::exists, std::string(why)); }
 
 Error was_replaced(const std::string& topic) {
   return another_restore(
       cat("topic ", topic, " was deleted since the restore began, or this is another cluster"));
+}
+
+Result<void> check_topics_are_known(const RestoreProgress& progress, const Plan& plan) {
+  std::vector<std::string> names;
+  for (const auto& [name, target] : plan.targets) {
+    if (target.tally.messages > 0) names.push_back(name);
+  }
+  if (std::ranges::equal(names, progress.topics, {}, {}, &RestoreProgress::Topic::name))
+    return ok();
+  return another_restore("topics were created or deleted since the restore began");
 }
 
 // Lets the reader show its progress, and stop at an interruption.
@@ -110,10 +130,10 @@ Task<Result<void>> Restore::prepare(std::optional<RestoreProgress> earlier) {
     NARAD_CO_TRY(co_await check_earlier(cluster));
   }
   NARAD_CO_TRY(plan_, plan_restore(contents_, cluster, options_, begun_in(progress_)));
-  if (progress_.stage != Stage::definitions) co_return ok();
+  if (progress_.stage != Stage::definitions) co_return check_topics_are_known(progress_, plan_);
   NARAD_CO_TRY(co_await check_ordered_topics());
-  NARAD_CO_TRY(co_await import_definitions(true));
-  co_return ok();
+  // The dry run's notes are saved before the import, because a repeated import has fewer.
+  co_return co_await import_definitions(true);
 }
 
 Task<Result<void>> Restore::check_earlier(const Definitions& cluster) {
@@ -175,8 +195,7 @@ Task<Result<void>> Restore::check_ordered_topics() {
   co_return ok();
 }
 
-Task<Result<std::vector<std::string>>> Restore::import_definitions(bool dry_run) {
-  std::vector<std::string> notes;
+Task<Result<void>> Restore::import_definitions(bool dry_run) {
   const Request request{http::Method::post,
                         cat("/v1/cluster/import?only_paused=true", dry_run ? "&dry_run=true" : ""),
                         plan_.definitions};
@@ -196,11 +215,12 @@ Task<Result<std::vector<std::string>>> Restore::import_definitions(bool dry_run)
     NARAD_CO_TRY(body);
     NARAD_CO_TRY(const json::Document report,
                  json::Document::parse(std::move(body).value(), kNestingMax));
-    notes.clear();
+    std::vector<std::string> notes;
     NARAD_CO_TRY(
         json::Fields(report.root()).field("complete", is_complete).field("notes", notes).finish());
+    add_notes(progress_, std::move(notes));
   }
-  co_return notes;
+  co_return ok();
 }
 
 // ---- changing the cluster ----------------------------------------------------------------------
@@ -222,11 +242,7 @@ Task<Result<RestoreReport>> Restore::run(Save save) {
     progress_.new_users.assign(plan_.users.begin(), plan_.users.end());
     NARAD_CO_TRY(begin(Stage::definitions));
     context_.show({"creating", 0, progress_.new_topics.size(), "topics"});
-    NARAD_CO_TRY(report_.notes, co_await import_definitions(false));
-    // resume_topic() reports the pauses that last.
-    std::erase_if(report_.notes, [](const std::string& note) {
-      return note.ends_with("until narad topic resume");
-    });
+    NARAD_CO_TRY(co_await import_definitions(false));
     for (const auto& [name, target] : plan_.targets) {
       if (target.tally.messages > 0) progress_.topics.push_back({name});
     }
@@ -245,10 +261,14 @@ Task<Result<RestoreReport>> Restore::run(Save save) {
   };
   NARAD_CO_TRY(
       co_await for_each_index(context_, progress_.topics.size(), kRequestsAtOnce, confirm));
+  report_.notes = progress_.notes;
   for (const std::string& name : with_other_records_) {
+    const auto target = plan_.targets.find(name);
+    if (target == plan_.targets.end() || !target->second.topic.ordered) continue;
     report_.notes.push_back(cat("topic ", name,
-                                " is ordered, and has got other messages during the restore, so "
-                                "older messages of a key may follow newer ones"));
+                                " is ordered, and has got other messages during the restore",
+                                options_.allows_repeats ? ", or a batch twice" : "",
+                                ", so older messages of a key may follow newer ones"));
   }
   if (!wal_obstacles_.empty()) {
     report_.notes.push_back(
@@ -269,9 +289,8 @@ Task<Result<void>> Restore::identify_topic(std::size_t index) {
   topic.id = state.id;
   const Target& target = plan_.targets.at(topic.name);
   if (state.paused && target.action == Action::append)
-    report_.notes.push_back(
-        cat("topic ", topic.name, " was paused before the restore, and stays so"));
-  if (!target.topic.ordered) co_return ok();
+    add_notes(progress_,
+              {cat("topic ", topic.name, " was paused before the restore, and stays so")});
   topic.records = target.action == Action::create ? 0 : records_of(state);
   co_return ok();
 }
@@ -290,13 +309,13 @@ Task<Result<void>> Restore::confirm_topic(std::size_t index) {
 }
 
 Task<Result<void>> Restore::resume_topic(std::string name) {
-  if (options_.paused) co_return ok();
   const auto target = plan_.targets.find(name);
   if (target == plan_.targets.end()) co_return ok();
   if (target->second.topic.paused) {
     report_.notes.push_back(cat("topic ", name, " stays paused, as it was in the backup"));
     co_return ok();
   }
+  if (options_.paused) co_return ok();
   Request request{http::Method::patch, "/v1/topics/" + name, R"({"paused":false})"};
   const Result<std::string> resumed = co_await insist(context_, std::move(request));
   if (!resumed) co_return resumed.error().with_context("resuming topic " + name);
@@ -305,14 +324,19 @@ Task<Result<void>> Restore::resume_topic(std::string name) {
 
 // ---- sending -----------------------------------------------------------------------------------
 
+// The messages that a batch has yet to send to a topic, or to one of its partitions.
+struct Restore::Part {
+  std::string topic;
+  std::optional<PartitionId> partition;
+  std::string lines;
+  // If an attempt may have stored the first lines: a time at which it had not.
+  std::optional<UnixMillis> in_doubt_since;
+};
+
 // The messages between two saves of the progress. No two parts have messages of the same key from
 // the same partition, so they may be sent in any order.
 struct Restore::Batch {
-  struct Part {
-    std::string lines;
-    std::uint64_t messages = 0;
-  };
-  std::map<std::pair<std::string, std::optional<PartitionId>>, Part> parts;
+  std::map<std::pair<std::string, std::optional<PartitionId>>, std::string> lines;
   std::uint64_t messages = 0;
   std::size_t bytes = 0;
 };
@@ -325,26 +349,25 @@ void Restore::add_message(Batch& batch, const Record& record, const Restored& me
       topic.window_ms == 0 &&
       topic.partitions == contents_.catalog.definitions.topics.at(*message.topic).partitions &&
       message.partition.value_or(PartitionId(0)).value() < topic.partitions;
-  Batch::Part& part =
-      batch.parts[{*message.topic, keeps_partition ? message.partition : std::nullopt}];
-  const std::size_t before = part.lines.size();
-  part.lines.append(record.message.substr(0, record.message.size() - 1));
+  std::string& lines =
+      batch.lines[{*message.topic, keeps_partition ? message.partition : std::nullopt}];
+  const std::size_t before = lines.size();
+  lines.append(record.message.substr(0, record.message.size() - 1));
   // The window may still have the message's own id, and that of an earlier restore.
   if (topic.window_ms != 0) {
-    part.lines += cat(R"(,"deduplication_id":")", formats::kSalvagedPrefix, to_hex16(progress_.id),
-                      '-', record.section, '-', record.offset, '"');
+    lines += cat(R"(,"deduplication_id":")", formats::kSalvagedPrefix, to_hex16(progress_.id), '-',
+                 record.section, '-', record.offset, '"');
   }
   const UnixMillis now = context_.env.clock.wall_millis();
   if (message.due > now.plus(kMessageDelayMax.count())) {
-    part.lines += cat(R"(,"delay_ms":)", kMessageDelayMax.count());
+    lines += cat(R"(,"delay_ms":)", kMessageDelayMax.count());
   } else if (message.due > now.plus(-std::chrono::milliseconds(std::chrono::hours(24)).count())) {
     // The server's clock decides, also if this machine's is ahead.
-    part.lines += cat(R"(,"deliver_at":")", format_rfc3339(message.due), '"');
+    lines += cat(R"(,"deliver_at":")", format_rfc3339(message.due), '"');
   }
-  part.lines += ",\"returned\":true}\n";
-  ++part.messages;
+  lines += ",\"returned\":true}\n";
   ++batch.messages;
-  batch.bytes += part.lines.size() - before;
+  batch.bytes += lines.size() - before;
 }
 
 Task<Result<void>> Restore::send_stage(const Save& save) {
@@ -367,15 +390,7 @@ Task<Result<void>> Restore::send_stage(const Save& save) {
       }
     }
     if (record && batch.messages < kBatchMessagesMax && batch.bytes < kBatchBytesMax) continue;
-    if (std::exchange(may_repeat_a_batch_, false)) {
-      NARAD_CO_TRY(co_await check_repeats_are_dropped(batch));
-    }
     NARAD_CO_TRY(co_await send_batch(batch));
-    for (const auto& [place, part] : batch.parts) {
-      const auto topic = std::ranges::lower_bound(progress_.topics, place.first, {},
-                                                  &RestoreProgress::Topic::name);
-      if (topic != progress_.topics.end() && topic->records) *topic->records += part.messages;
-    }
     progress_.saved_at = context_.env.clock.wall_millis();
     progress_.sent += std::exchange(batch, {}).messages;
     progress_.records = records;
@@ -385,87 +400,139 @@ Task<Result<void>> Restore::send_stage(const Save& save) {
   }
 }
 
-// An earlier attempt may have stored this batch. Only the window drops it then.
-Task<Result<void>> Restore::check_repeats_are_dropped(const Batch& batch) {
-  if (options_.allows_repeats) co_return ok();
-  const std::int64_t since_ms =
-      context_.env.clock.wall_millis().value() - progress_.saved_at.value();
-  for (const RestoreProgress::Topic& topic : progress_.topics) {
-    const auto target = plan_.targets.find(topic.name);
-    if (target == plan_.targets.end() || !target->second.topic.ordered ||
-        !batch.parts.contains({topic.name, std::nullopt}) ||
-        since_ms < target->second.topic.window_ms / 2)
-      continue;
-    NARAD_CO_TRY(const TopicBackupState state,
-                 co_await read_state(context_, topic.name, "ends", false));
-    if (topic.records && records_of(state) == topic.records) continue;
-    co_return another_restore(cat(
-        "the ordered topic ", topic.name,
-        " may have the next batch already, and its deduplication window may have forgotten it. "
-        "Add --allow-repeats to let those messages run twice, or first empty the restored topics"));
-  }
-  co_return ok();
+std::optional<std::uint64_t>& Restore::records_in(const std::string& topic) {
+  const auto found =
+      std::ranges::lower_bound(progress_.topics, topic, {}, &RestoreProgress::Topic::name);
+  NARAD_ASSERT(found != progress_.topics.end() && found->name == topic);
+  return found->records;
 }
 
 Task<Result<void>> Restore::send_batch(Batch& batch) {
-  std::vector<decltype(batch.parts)::pointer> parts;
-  parts.reserve(batch.parts.size());
-  for (auto& part : batch.parts) parts.push_back(&part);
-  const auto send = [&](std::size_t i) {
-    const auto& [topic, partition] = parts[i]->first;
-    return send_part(topic, partition, parts[i]->second.lines);
-  };
+  const bool may_repeat = std::exchange(may_repeat_a_batch_, false);
+  std::vector<Part> parts;
+  for (auto& [place, lines] : batch.lines) {
+    const bool is_in_doubt = may_repeat && plan_.targets.at(place.first).topic.window_ms != 0;
+    parts.push_back({place.first, place.second, std::move(lines),
+                     is_in_doubt ? std::optional(progress_.saved_at) : std::nullopt});
+  }
+  std::vector<Part*> first_of_topic;
+  const auto check = [&](std::size_t i) { return check_before_sending(*first_of_topic[i]); };
+  const auto send = [&](std::size_t i) { return send_first_lines(parts[i]); };
   // An interruption waits for the batch, so that none of it is repeated, but it ends any retries.
   Context undisturbed = context_;
   undisturbed.is_interrupted = [] { return false; };
-  co_return co_await for_each_index(undisturbed, parts.size(), kRequestsAtOnce, send);
-}
-
-Task<Result<void>> Restore::send_part(const std::string& topic,
-                                      std::optional<PartitionId> partition,
-                                      std::string_view lines) {
-  // The cluster's limit on a batch may be below ours.
-  for (std::size_t bytes_max = lines.size(); !lines.empty();) {
-    const std::size_t first = lines.find('\n');
-    const std::string_view some =
-        lines.substr(0, lines.rfind('\n', std::max(first, bytes_max - 1)) + 1);
-    const Result<void> sent = co_await send_lines(topic, partition, some);
-    if (sent) {
-      lines.remove_prefix(some.size());
-    } else if (sent.error().code() != Errc::too_large) {
-      co_return sent;
-    } else if (some.size() == first + 1) {
-      co_return sent.error().with_text(cat(sent.error().text(), "; one message needs ",
-                                           with_commas(some.size()),
-                                           " bytes, so raise http.max_batch_bytes"));
-    } else {
-      bytes_max = some.size() / 2;
+  while (!parts.empty()) {
+    first_of_topic.clear();
+    for (Part& part : parts) {
+      if (first_of_topic.empty() || first_of_topic.back()->topic != part.topic)
+        first_of_topic.push_back(&part);
     }
+    NARAD_CO_TRY(
+        co_await for_each_index(undisturbed, first_of_topic.size(), kRequestsAtOnce, check));
+    NARAD_CO_TRY(co_await for_each_index(undisturbed, parts.size(), kRequestsAtOnce, send));
+    std::erase_if(parts, [](const Part& part) { return part.lines.empty(); });
   }
   co_return ok();
 }
 
-Task<Result<void>> Restore::send_lines(const std::string& topic,
-                                       std::optional<PartitionId> partition,
-                                       std::string_view lines) {
-  const Request request{http::Method::post,
-                        cat("/v1/topics/", topic, "/produce:batch?restore=true",
-                            partition ? cat("&partition=", *partition) : ""),
-                        std::string(lines), "application/x-ndjson"};
-  const std::chrono::milliseconds window(plan_.targets.at(topic).topic.window_ms);
-  bool is_in_doubt = false;
+Task<Result<void>> Restore::check_before_sending(Part& part) {
+  const std::int64_t window_ms = plan_.targets.at(part.topic).topic.window_ms;
+  return window_ms == 0 ? wait_until_committed(part.topic) : check_repeat(part, window_ms / 2);
+}
+
+// A 202 means only that a node's WAL has the messages. The next request may reach another node,
+// whose WAL could overtake the first.
+Task<Result<void>> Restore::wait_until_committed(const std::string& topic) {
+  std::optional<std::uint64_t>& records = records_in(topic);
+  if (records == 0U) co_return ok();
   for (Retries retries(context_);;) {
-    const Result<std::string> accepted = co_await context_.send(request);
-    if (accepted) break;
-    const Error& error = accepted.error();
-    is_in_doubt |= error.code() != Errc::busy && !error.has(reasons::kNothingChanged);
-    const Nanos longer = error.has(reasons::kDeduplicationFull) ? window : Nanos(0);
-    if (co_await retries.allow_another(error, longer)) continue;
+    NARAD_CO_TRY(const TopicBackupState state, co_await read_state(context_, topic, "ends", false));
+    const std::optional<std::uint64_t> committed = records_of(state);
+    // A node that is down cannot report on its WAL, so the number of offsets decides then.
+    if (state.obstacles.empty() || committed >= records) {
+      if (committed) records = committed;
+      co_return ok();
+    }
+    const Error error(Errc::unavailable,
+                      cat("the last messages for ", topic,
+                          " have not reached their partitions: ", state.obstacles.front()));
+    if (co_await retries.allow_another(error)) continue;
     NARAD_CO_TRY(check_interruption(context_));
-    co_return error.with_context("sending to topic " + topic);
+    co_return error;
   }
-  if (is_in_doubt && window == Nanos(0))
-    report_.possibly_repeated += static_cast<std::uint64_t>(std::ranges::count(lines, '\n'));
+}
+
+bool Restore::may_be_stored_twice(const Part& part, std::int64_t remembered_ms) const {
+  return part.in_doubt_since &&
+         (remembered_ms == 0 ||
+          context_.env.clock.wall_millis() >= part.in_doubt_since->plus(remembered_ms));
+}
+
+Task<Result<void>> Restore::check_repeat(Part& part, std::int64_t remembered_ms) {
+  if (options_.allows_repeats || !plan_.targets.at(part.topic).topic.ordered ||
+      !may_be_stored_twice(part, remembered_ms))
+    co_return ok();
+  NARAD_CO_TRY(const TopicBackupState state, co_await read_state(context_, part.topic, "ends"));
+  const std::optional<std::uint64_t> committed = records_of(state);
+  if (!committed) co_return Error(Errc::unavailable, obstacles_of(part.topic, state).front());
+  if (committed != records_in(part.topic)) {
+    co_return another_restore(cat(
+        "the ordered topic ", part.topic,
+        " may have the next batch already, and its deduplication window may have forgotten it. "
+        "Add --allow-repeats to let those messages run twice, or first empty the restored topics"));
+  }
+  part.in_doubt_since = context_.env.clock.wall_millis();
+  co_return ok();
+}
+
+Task<Result<void>> Restore::send_first_lines(Part& part) {
+  const std::size_t first = part.lines.find('\n');
+  const std::size_t bytes = part.lines.rfind('\n', std::max(first, request_bytes_max_ - 1)) + 1;
+  const Result<void> sent = co_await send_lines(part, bytes);
+  if (sent || sent.error().code() != Errc::too_large) co_return sent;
+  if (bytes == first + 1) {
+    co_return sent.error().with_text(cat(sent.error().text(), "; one message needs ",
+                                         with_commas(bytes),
+                                         " bytes, so raise http.max_batch_bytes"));
+  }
+  request_bytes_max_ = std::min(request_bytes_max_, bytes / 2);
+  co_return ok();
+}
+
+Task<Result<void>> Restore::send_lines(Part& part, std::size_t bytes) {
+  const Request request{http::Method::post,
+                        cat("/v1/topics/", part.topic, "/produce:batch?restore=true",
+                            part.partition ? cat("&partition=", *part.partition) : ""),
+                        part.lines.substr(0, bytes), "application/x-ndjson"};
+  const std::chrono::milliseconds window(plan_.targets.at(part.topic).topic.window_ms);
+  const std::optional<UnixMillis> doubt_about_rest = part.in_doubt_since;
+  std::int64_t remembered_ms = window.count() / 2;  // the other half is for the request itself
+  for (Retries retries(context_);;) {
+    const UnixMillis began = context_.env.clock.wall_millis();
+    const bool may_repeat = may_be_stored_twice(part, remembered_ms);
+    const Result<std::string> accepted = co_await context_.send(request);
+    if (accepted) {
+      const auto messages = static_cast<std::uint64_t>(std::ranges::count(request.body, '\n'));
+      if (may_repeat) report_.possibly_repeated += messages;
+      if (std::optional<std::uint64_t>& records = records_in(part.topic)) *records += messages;
+      break;
+    }
+    const Error& error = accepted.error();
+    // One full partition does not keep the others from storing their messages.
+    const bool is_full = error.has(reasons::kDeduplicationFull);
+    if (!part.in_doubt_since && is_temporary(error) &&
+        (is_full || (error.code() != Errc::busy && !error.has(reasons::kNothingChanged))))
+      part.in_doubt_since = began;
+    if (!co_await retries.allow_another(error, is_full ? window : Nanos(0))) {
+      NARAD_CO_TRY(check_interruption(context_));
+      co_return error.with_context("sending to topic " + part.topic);
+    }
+    // Room may take almost a whole window to appear.
+    remembered_ms = is_full ? window.count() : window.count() / 2;
+    NARAD_CO_TRY(co_await check_repeat(part, remembered_ms));
+  }
+  part.lines.erase(0, bytes);
+  part.in_doubt_since = doubt_about_rest;
   co_return ok();
 }
 

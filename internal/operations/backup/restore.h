@@ -1,6 +1,7 @@
 #pragma once
 // Restores a backup into a cluster through its HTTP API. It stores its progress before each change
 // that depends on it, so an interrupted restore continues, and repeats at most one batch.
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -44,24 +45,33 @@ class Restore {
 
  private:
   struct Batch;
+  struct Part;
 
   Task<Result<void>> check_earlier(const Definitions& cluster);
   Task<Result<void>> check_plan_holds();
   Task<Result<void>> check_ordered_topics();
-  // Returns the notes of the import.
-  Task<Result<std::vector<std::string>>> import_definitions(bool dry_run);
+  // Adds the notes of the import to the progress.
+  Task<Result<void>> import_definitions(bool dry_run);
   Task<Result<void>> identify_topic(std::size_t index);
   // Also waits for the WALs. Fails with exists if the topic is no longer the same.
   Task<Result<void>> confirm_topic(std::size_t index);
   Task<Result<void>> send_stage(const Save& save);
   void add_message(Batch& batch, const Record& record, const Restored& message) const;
-  Task<Result<void>> check_repeats_are_dropped(const Batch& batch);
+  // REQUIRES: the plan has messages for the topic.
+  std::optional<std::uint64_t>& records_in(const std::string& topic);
   Task<Result<void>> send_batch(Batch& batch);
-  // Sends the lines in order, in as few requests as the cluster allows.
-  Task<Result<void>> send_part(const std::string& topic, std::optional<PartitionId> partition,
-                               std::string_view lines);
-  Task<Result<void>> send_lines(const std::string& topic, std::optional<PartitionId> partition,
-                                std::string_view lines);
+  Task<Result<void>> check_before_sending(Part& part);
+  // Waits until the partitions have all that was sent to a topic without a window.
+  Task<Result<void>> wait_until_committed(const std::string& topic);
+  // `remembered_ms` is how long the topic's window is trusted to drop a repeat.
+  bool may_be_stored_twice(const Part& part, std::int64_t remembered_ms) const;
+  // Precedes each attempt to send to a topic with a window. Fails with exists if an ordered topic
+  // could get messages twice.
+  Task<Result<void>> check_repeat(Part& part, std::int64_t remembered_ms);
+  // Sends as many lines as one request may have, or else lowers that limit.
+  Task<Result<void>> send_first_lines(Part& part);
+  // Sends the first `bytes` of the part, and removes them from it.
+  Task<Result<void>> send_lines(Part& part, std::size_t bytes);
   Task<Result<void>> resume_topic(std::string name);
 
   Context& context_;
@@ -72,8 +82,9 @@ class Restore {
   RestoreProgress progress_;
   RestoreReport report_;
   Names wal_obstacles_;
-  Names with_other_records_;  // ordered topics that have more than the restore has sent
+  Names with_other_records_;  // topics that have more than the restore has sent
   bool may_repeat_a_batch_ = false;
+  std::size_t request_bytes_max_ = SIZE_MAX;  // the cluster's limit may be below a batch's size
 };
 
 }  // namespace narad::backup

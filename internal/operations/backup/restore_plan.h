@@ -60,7 +60,7 @@ struct RestoreOptions {
   bool append = false;
   bool paused = false;
   std::uint32_t replication_factor = 0;  // 0: as in the file
-  bool allows_repeats = false;           // in an ordered topic, when a restore is continued
+  bool allows_repeats = false;           // in an ordered topic, after its window has passed
 };
 
 enum class Action : std::uint8_t { create, append, leave };

@@ -27,6 +27,7 @@ void describe_progress(RestoreProgress& progress, json::Table& t) {
   t("records", progress.records);
   t("sent", progress.sent);
   t("saved_at_ms", progress.saved_at);
+  t.optional("notes", progress.notes);
 }
 
 }  // namespace

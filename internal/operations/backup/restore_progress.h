@@ -20,7 +20,7 @@ struct RestoreProgress {
   struct Topic {
     std::string name;
     Incarnation id{0};
-    // Of an ordered topic, if known: how many offsets it has used, unless others write to it.
+    // If known: how many offsets it has used, unless others write to it.
     std::optional<std::uint64_t> records = {};
   };
   std::string sha256, options;  // of the backup, and of the command
@@ -31,6 +31,7 @@ struct RestoreProgress {
   std::uint64_t records = 0;  // of the file, that this stage has finished
   std::uint64_t sent = 0;     // messages, in all stages
   UnixMillis saved_at{0};
+  std::vector<std::string> notes;  // of the first stage, for the report
 };
 
 std::string encode_progress(const RestoreProgress& progress);

@@ -42,10 +42,27 @@ class LiveBackup : public Stragglers {
     }
     if (request.body.size() > batch_bytes_max && request.target.find(":batch") != std::string::npos)
       co_return Error(Errc::too_large, "too large");
+    if (std::optional<Result<std::string>> response = co_await intercept(request))
+      co_return std::move(*response);
     NARAD_CO_TRY(client::Answer answer,
                  co_await machine_.component<Operator>().client.call(
                      request.method, request.target, request.body, request.content_type));
     co_return std::move(answer.body);
+  }
+  Task<std::optional<Result<std::string>>> intercept(const backup::Request& request) {
+    if (request.target == "/v1/cluster/features" && !features.empty()) {
+      std::string body = std::move(features.front());
+      features.pop_front();
+      co_return Result<std::string>(std::move(body));
+    }
+    if (request.target.find(":batch") == std::string::npos || !outage) co_return std::nullopt;
+    const Outage now = *std::exchange(outage, std::nullopt);
+    if (now.stores) {
+      (void)co_await machine_.component<Operator>().client.call(request.method, request.target,
+                                                                request.body, request.content_type);
+    }
+    co_await sleep_for(machine_.env(), now.length);
+    co_return Result<std::string>(Error(Errc::unknown_outcome, "no response"));
   }
   template <class T>
   T run(Task<T> task) {
@@ -126,6 +143,12 @@ class LiveBackup : public Stragglers {
   std::string file;
   std::size_t batch_bytes_max = SIZE_MAX;
   std::optional<backup::RestoreProgress> stored;
+  std::deque<std::string> features;  // the next responses of that route
+  struct Outage {
+    Nanos length;
+    bool stores;
+  };
+  std::optional<Outage> outage;  // the next batch gets no response
 
  private:
   sim::Machine machine_{c.sim, c.net, 3, "operator"};
@@ -349,6 +372,79 @@ TEST_F(LiveBackup, ContinuationAfterTheWindow_RepeatsNoOrderedBatchUnasked) {
   c.sim.run_for(6min);
   EXPECT_THAT(restore().value().notes, ElementsAre());
   EXPECT_THAT(backlog_of("fifo"), ElementsAre(1));
+}
+
+TEST_F(LiveBackup, RetryAfterTheWindow_RepeatsNoOrderedBatchUnasked) {
+  begin_backups();
+  remove({"orders"});
+  create("fifo", R"("partitions":1,"ordered":true)");
+  ASSERT_TRUE(call(http::Method::post, "/v1/topics/fifo/produce?key=k", "1"));
+  ASSERT_TRUE(back_up().is_finished);
+  for (const Outage next : {Outage{1s, true}, {6min, false}, {6min, true}}) {
+    remove({"fifo"});
+    outage = next;
+    const Result<backup::RestoreReport> done = restore();
+    if (next.stores && next.length == 6min) {
+      ASSERT_FALSE(done);
+      EXPECT_THAT(done.error().text(), HasSubstr("--allow-repeats"));
+    } else {
+      EXPECT_EQ(done.value().possibly_repeated, 0U);
+    }
+    EXPECT_THAT(backlog_of("fifo"), ElementsAre(1));
+  }
+  EXPECT_EQ(restore({.patterns = {}, .allows_repeats = true}).value().possibly_repeated, 1U);
+}
+
+TEST_F(LiveBackup, RequestThatIsStillInAWal_HoldsBackTheNext) {
+  begin_backups();
+  produce(3);
+  ASSERT_TRUE(back_up().is_finished);
+  ASSERT_TRUE(call(http::Method::post, "/v1/topics/orders/purge"));
+  batch_bytes_max = file.find('\n', file.find("\"message\"")) - file.find("\"message\"") + 30;
+  const auto lose_only_copy = [&] { c.machine(2).kill(sim::Machine::Kill::power_cut); };
+  at_the_prompt = [&] { before(":batch", lose_only_copy); };
+  const Result<backup::RestoreReport> done = restore({.patterns = {}, .append = true});
+  ASSERT_FALSE(done);
+  EXPECT_THAT(done.error().text(), HasSubstr("have not reached their partitions"));
+}
+
+TEST_F(LiveBackup, NodeThatIsDownAndOwnsNothing_DoesNotStopARestore) {
+  begin_backups();
+  produce(3);
+  ASSERT_TRUE(back_up().is_finished);
+  ASSERT_TRUE(call(http::Method::post, "/v1/topics/orders/purge"));
+  batch_bytes_max = file.find('\n', file.find("\"message\"")) - file.find("\"message\"") + 30;
+  c.machine(3).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(1min);
+  ASSERT_TRUE(restore({.patterns = {}, .append = true}));
+  EXPECT_THAT(backlog_of("orders"), ElementsAre(0, 1, 2));
+}
+
+TEST_F(LiveBackup, LevelThatEveryMemberSupports_IsAwaited) {
+  begin_backups();
+  ASSERT_TRUE(back_up().is_finished);
+  remove({"orders"});
+  features = {R"({"feature_level":1,"members":[{"feature_level":14},{"feature_level":13}]})"};
+  EXPECT_THAT(restore().error().text(), HasSubstr("upgrade"));
+  features = {R"({"feature_level":1,"members":[{"feature_level":14},{}]})",
+              R"({"feature_level":1,"members":[{"feature_level":14},{"feature_level":14}]})"};
+  EXPECT_TRUE(restore());
+}
+
+TEST_F(LiveBackup, RestoreThatIsKilledAtAnyStep_ReportsAllNotes) {
+  begin_backups();
+  ASSERT_TRUE(call(http::Method::patch, "/v1/topics/orders", R"({"paused":true})"));
+  ASSERT_TRUE(call(http::Method::post, "/v1/cluster/import", R"({"users":[{"username":"app"}]})"));
+  ASSERT_TRUE(back_up().is_finished);
+  for (int fatal_save = 1; fatal_save <= 4; ++fatal_save) {
+    remove({"orders"});
+    ASSERT_TRUE(call(http::Method::delete_, "/v1/users/app"));
+    ASSERT_FALSE(restore({.patterns = {}, .paused = true}, fatal_save));
+    EXPECT_THAT(restore({.patterns = {}, .paused = true}).value().notes,
+                ::testing::IsSupersetOf(
+                    {HasSubstr("app has no password"), HasSubstr("as it was in the backup")}))
+        << fatal_save;
+  }
 }
 
 TEST_F(LiveBackup, CopiesThatChildrenLack_GoOnlyToThemWithTheirDelay) {

@@ -39,6 +39,41 @@ const Queue* source_of_pair(const Queue& queue) {
   return queue.source() != nullptr ? queue.source() : &queue;
 }
 
+// What a restore has sent to one topic.
+struct SentByRestore {
+  void add(const std::string& lines) {
+    ++requests;
+    for (std::size_t at = 0; at < lines.size(); at = lines.find('\n', at) + 1) {
+      const Json message(lines.substr(at, lines.find('\n', at) - at));
+      has_repeats |= !request_of.emplace(message["id"].text(), requests).second;
+      deduplication_ids.insert(message["deduplication_id"].text());
+    }
+  }
+
+  // Returns a message that lies behind one that a later request has sent to its partition.
+  const Sighting* overtaken(const std::vector<Sighting>& listed) const {
+    if (has_repeats) return nullptr;
+    std::map<std::string, int> copies;
+    for (const Sighting& seen : listed) ++copies[seen.id];
+    for (const Sighting& a : listed) {
+      if (copies[a.id] > 1 || !request_of.contains(a.id)) continue;
+      for (const Sighting& b : listed) {
+        if (!a.key.empty() && a.key == b.key && a.place.partition == b.place.partition &&
+            a.place.offset > b.place.offset && request_of.contains(b.id) &&
+            request_of.at(a.id) < request_of.at(b.id))
+          return &a;
+      }
+    }
+    return nullptr;
+  }
+
+  int requests = 0;
+  std::map<std::string, int> request_of;  // by message id
+  std::set<std::string> deduplication_ids;
+  bool has_repeats = false;
+  bool has_outlasted_window = false;  // a response was lost for that long
+};
+
 }  // namespace
 
 struct Family::Backup {
@@ -48,6 +83,9 @@ struct Family::Backup {
   Mutex turn;  // the model takes one operation at a time
   int operations_left = 6;
   std::set<std::pair<const Queue*, std::size_t>> open_before, finished_before;
+  std::ptrdiff_t batch_lines_max = 0;         // a low limit makes a restore send many requests
+  std::map<std::string, SentByRestore> sent;  // by the topic's name in the backup
+  int long_outages = 0;
 };
 
 // Jobs move between the steps of the backup.
@@ -78,7 +116,23 @@ Task<Result<std::string>> Family::send_for_restore(Backup& run, backup::Request 
   Request sent{std::string(to_string(request.method)),
                with_prefix(request.target, '/' + name_, run.prefix), std::move(request.body)};
   if (!request.content_type.empty()) sent.headers = {{"Content-Type", request.content_type}};
+  const auto queue = std::ranges::find_if(queues_, [&](const Queue& candidate) {
+    return request.target.starts_with(cat("/v1/topics/", candidate.name(), "/produce:batch"));
+  });
+  const Queue* to = queue == queues_.end() ? nullptr : &*queue;
+  if (to != nullptr) {
+    if (std::ranges::count(sent.body, '\n') > run.batch_lines_max)
+      co_return Error(Errc::too_large, "the batch is too large");
+    run.sent[to->name()].add(sent.body);
+  }
   const Reply reply = co_await client_.once(std::move(sent));
+  if (to != nullptr && reply.status == 202 && to->settings().ordered &&
+      to->settings().window < 1min && run.long_outages == 0 && chance(15)) {
+    ++run.long_outages;
+    run.sent[to->name()].has_outlasted_window = true;
+    co_await client_.wait(to->settings().window + 10s);
+    co_return Error(Errc::unknown_outcome, "the response was lost");
+  }
   if (!is_export || reply.status != 200) co_return result_of(reply);
   // The restore sees only its own topics.
   std::vector<std::string> own;
@@ -118,7 +172,8 @@ Task<bool> Family::take_backup(Backup& run) {
   }
 }
 
-// Returns false if the cluster has become too small for the topics.
+// Returns false if the cluster has become too small for the topics, or if the restore has stopped
+// so as not to repeat messages of an ordered topic.
 Task<bool> Family::restore_backup(Backup& run) {
   const backup::Input input = [&run](std::span<std::byte> buffer, std::uint64_t at) {
     return Result<std::size_t>(
@@ -131,7 +186,8 @@ Task<bool> Family::restore_backup(Backup& run) {
     stored = progress;
     return ok();
   };
-  for (Patience patience(cluster_, 2 * kSettlingTime);;) {
+  run.batch_lines_max = chance(30) ? 5000 : 1 + static_cast<std::ptrdiff_t>(random_.below(4));
+  for (Patience patience(cluster_, 3 * kSettlingTime);;) {
     backup::Context context{cluster_.client_env(),
                             std::bind_front(&Family::send_for_restore, this, std::ref(run)), 8s};
     const auto contents = backup::read_contents(context, input, run.file.size());
@@ -144,6 +200,8 @@ Task<bool> Family::restore_backup(Backup& run) {
       done = report.error();
     }
     const Error& error = done.error();
+    if (error.code() == Errc::exists && error.text().find("--allow-repeats") != std::string::npos)
+      co_return false;
     const bool has_shrunk =
         std::ranges::count(cluster_.plan.faults, "leave", &sim::Fault::kind) > 0;
     if (has_shrunk && error.text().find("replication_factor") != std::string::npos) co_return false;
@@ -196,6 +254,13 @@ Task<void> Family::judge_restored(Backup& run) {
       Queue copy(cluster_.judge, run.prefix + queue.name(), queue.settings());
       const std::vector<Sighting> listed = co_await peek(copy);
       compare_restored(run, queue, listed);
+      const SentByRestore& sent = run.sent[queue.name()];
+      if (sent.has_outlasted_window && listed.size() > sent.deduplication_ids.size())
+        co_await client_.give_up("a restore has repeated messages of the ordered " + copy.name());
+      if (const Sighting* late = sent.overtaken(listed)) {
+        co_await client_.give_up(
+            cat("a restore has put message ", late->id, " behind a newer one in ", copy.name()));
+      }
       for (const Sighting& seen : listed) restored.emplace(source_of_pair(queue), seen.number);
     }
     absent.clear();
