@@ -398,10 +398,14 @@ Task<std::vector<Result<void>>> Broker::settle_at(std::string owner, std::string
   if (how.mode == SettleMode::release && local_.feature_level() < kClientsFeatureLevel) {
     how.mode = SettleMode::nack;
   }
+  const bool ends_leases = how.mode != SettleMode::extend;
   wire::SettleCall call{topic, incarnation, std::move(how), std::move(handles)};
   auto asked = remote_->settle(owner, std::move(call));
   auto answer = co_await failovers_.while_owner(std::move(asked), owner, topic, std::nullopt,
                                                 Errc::unreachable);
+  if (const auto limited = row(topic, incarnation);
+      ends_leases && limited && limited.value()->topic.max_in_flight_per_key > 0)
+    turns_.of(*view(), incarnation).on_settled(owner);
   if (answer) co_return std::move(answer.value());
   co_return std::vector<Result<void>>(count, Result<void>(answer.error()));
 }

@@ -116,6 +116,12 @@ void OwnerTurns::on_probed(const std::string& node, const Answer& answer, Time n
   owner.offered_at = now;
 }
 
+void OwnerTurns::on_settled(const std::string& node) {
+  Owner& owner = owners_[node];
+  const auto may_hide = [](const FairOffer::Line& line) { return line.held > 0 && !line.waits(); };
+  if (std::ranges::any_of(owner.offer.lines.each, may_hide)) owner.is_outdated = true;
+}
+
 bool OwnerTurns::knows_tenants(const std::vector<std::string>& owners) const {
   return std::ranges::any_of(
       owners, [this](const std::string& node) { return source_of(node, 0).offer.has_tenants; });

@@ -69,6 +69,9 @@ class OwnerTurns {
   std::vector<std::string> take_probes(const std::vector<std::string>& owners,
                                        bool has_tenants_here, Time now, bool has_waited = false);
   void on_probed(const std::string& owner, const Answer& answer, Time now);
+  // A lease at that owner has ended. If a key's limit may have hidden messages from its offer, the
+  // next consume asks for a new one.
+  void on_settled(const std::string& owner);
   bool knows_tenants(const std::vector<std::string>& owners) const;
   FairTurns::Source source_of(const std::string& owner, std::uint32_t id) const;
   FairTurns fair;

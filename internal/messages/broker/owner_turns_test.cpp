@@ -97,6 +97,17 @@ TEST(OwnerProbes, OfferFromBeforeALull_IsUsedByNoConcurrentConsume) {
   EXPECT_FALSE(probes(3011ms));
 }
 
+TEST(OwnerProbes, SettlementOfAKeyThatALimitMayHide_OutdatesTheOffer) {
+  OwnerTurns turns;
+  OwnerTurns::Answer answer;
+  for (const bool has_leader : {true, false}) {
+    answer.offer.lines[kFirstPriority] = {.partitions = has_leader ? 1U : 0U, .held = 1};
+    turns.on_probed("b", answer, 1s);
+    turns.on_settled("b");
+    EXPECT_EQ(turns.take_probes({"b"}, true, 1001ms).empty(), has_leader);
+  }
+}
+
 TEST(OwnerProbes, SlowAnswerWithMessages_PostponesNoProbe) {
   OwnerTurns turns;
   turns.on_probed("b", {.oldest = {}, .took = 4ms}, 1s);

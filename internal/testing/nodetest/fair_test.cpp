@@ -295,6 +295,9 @@ TEST_F(FairTopic, LeaseLimitAndTurns_OutlastEveryChangeOfTheOwner) {
   ASSERT_EQ(keys_of(take(parent)), "ff");
   c.sim.run_for(2s);
   through_every_change([&] {
+    // After a power cut, the first call on each lane finds that its connection is dead.
+    const auto first = consume_once(c, 1, parent);
+    EXPECT_TRUE(!first || first.value().empty());
     publish(1, "q");
     EXPECT_EQ(work(parent, 5), "q");
     EXPECT_EQ(keys_of(take(parent)), "");

@@ -260,7 +260,10 @@ Task<Result<void>> FairSelector::learn_keys(std::size_t records_max) {
 }
 
 Task<Result<bool>> FairSelector::is_at_lease_limit(std::uint64_t key) {
-  if (!rules_.fair || rules_.in_flight_max == 0 || key == Tenant::kNoKey) co_return false;
+  const bool may_have_its_share =
+      state_.table.in_flight() >= share_of_one_key(state_.caps.in_flight_max);
+  if (!rules_.fair || (rules_.in_flight_max == 0 && !may_have_its_share) || key == Tenant::kNoKey)
+    co_return false;
   const Deadline deadline = Deadline::after(state_.env, kPrepareTime);
   for (want_keys(); !knows_all_keys() && state_.table.in_flight() > 0; want_keys()) {
     const std::vector<Offset> unread = keys_ ? keys_->unidentified_leases() : std::vector<Offset>();

@@ -10,6 +10,8 @@ namespace {
 constexpr auto kLeaseLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_in_flight);
 constexpr auto kShareLimit = static_cast<DeliveryLimits>(DeliveryLimit::in_flight);
 constexpr auto kRateLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_rate);
+// A limit hides all lanes of a key from the spare turns, so the key has spare turns of its own.
+constexpr unsigned kSpareTurnOfKey = 10;
 
 // Moves a value from the position `old` of an index to `now`.
 template <class Index, class Position, class Value>
@@ -232,6 +234,7 @@ void FairTable::give_back(const TakenTurn& turn, Key& key, std::uint8_t priority
   Lane& lane = lane_of(key, priority);
   lane.retry_is_next = turn.retry_was_next;
   lane.last = std::min(lane.last, turn.last);
+  lane.passed = std::max(lane.passed, turn.passed);
 }
 
 std::uint64_t FairTable::receives_of(Offset offset) const {
@@ -392,6 +395,7 @@ void FairTable::set_rules(FairRules rules, KeyBucket bucket) {
 
 void FairTable::set_partition_limit(std::uint64_t limit) {
   keeps_order_ = limit == 1;
+  leaves_some_ = share_of_one_key(limit) < limit;
   if (std::exchange(share_, share_of_one_key(limit)) != share_of_one_key(limit)) refresh_all();
 }
 
@@ -417,12 +421,20 @@ const FairTable::Free& FairTable::first_returned(const Key& key, const Lane& lan
   return *free_.lower_bound({key.hash, lane.priority, 1, Offset(0)});
 }
 
-FairTable::Choice FairTable::choose(const Key& key, const Lane& lane) const {
+FairTable::Choice FairTable::choose(const Key& key, const Lane& turn) const {
+  const Lane* served = &turn;
+  unsigned place = 0;
+  for (const Lane& worse : key.lanes) {
+    if (worse.priority > turn.priority && worse.size() > 0 &&
+        worse.passed + 1U >= kSpareTurnOfKey * ++place)
+      served = &worse;
+  }
+  const Lane& lane = *served;
   const std::optional<Offset> unseen = first_unseen(key, lane);
   const bool takes_unseen = unseen && (lane.returned == 0 || !(lane.retry_is_next || keeps_order_));
   return {takes_unseen ? *unseen : first_returned(key, lane).offset,
           {key.hash, lane.priority},
-          {lane.priority, key.in_flight},
+          {turn.priority, key.in_flight},
           key.served_at};
 }
 
@@ -479,7 +491,7 @@ void FairTable::lease(const Choice& choice, Overtaken overtaken, Nanos expiry,
                       std::vector<Lease>& out) {
   Key& key = keys_.at(choice.tenant.key);
   Lane& lane = lane_of(key, choice.tenant.priority);
-  TakenTurn turn{key.served_at, lane.last, 0, lane.retry_is_next};
+  TakenTurn turn{key.served_at, lane.last, 0, lane.retry_is_next, std::exchange(lane.passed, 0)};
   lane.last = lines_[lane.priority].spare_turns;
   lane.retry_is_next = true;
   const auto it = lane.unseen + lane.returned > 0 ? tracked_.find(choice.offset) : tracked_.end();
@@ -502,6 +514,10 @@ void FairTable::lease(const Choice& choice, Overtaken overtaken, Nanos expiry,
   taken_turns_.emplace(choice.offset, turn);
   key.served_at = last_served_at_ = std::max(now_, last_served_at_ + Nanos(1));
   refresh(key);
+  for (Lane& worse : key.lanes) {
+    if (key.limits != 0 && worse.priority > choice.tenant.priority && worse.passed < UINT8_MAX)
+      ++worse.passed;
+  }
 }
 
 DeliveryLimits FairTable::limits() const {
@@ -511,8 +527,10 @@ DeliveryLimits FairTable::limits() const {
 
 bool FairTable::is_at_lease_limit(std::uint64_t key) const {
   const auto it = keys_.find(key);
-  return it != keys_.end() && rules_.in_flight_max != 0 && is_limited(it->second) &&
-         it->second.in_flight >= rules_.in_flight_max;
+  if (it == keys_.end()) return false;
+  const std::uint64_t held = it->second.in_flight;
+  return (leaves_some_ && held >= share_) ||
+         (rules_.in_flight_max != 0 && is_limited(it->second) && held >= rules_.in_flight_max);
 }
 
 bool FairTable::has_tenants() const {

@@ -88,7 +88,7 @@ class FairTable {
   std::uint64_t ready() const { return ready_; }
   // Returns the limits that hold back a key's free records.
   DeliveryLimits limits() const;
-  // Whether the key is known to hold as many leases as it may.
+  // Whether the key is known to hold as many leases as it may, by its limit or its share.
   bool is_at_lease_limit(std::uint64_t key) const;
   // Whether some unsettled record has a key or a priority, or some key has used a token lately.
   bool has_tenants() const;
@@ -134,6 +134,8 @@ class FairTable {
     std::uint32_t returned = 0;  // those that have come back
     std::uint8_t priority = kDefaultPriority;
     bool retry_is_next = true;
+    // Since it was last served, the leases of better lanes that have brought its key to a limit.
+    std::uint8_t passed = 0;
     std::optional<Place> by_rank = {}, by_due = {};  // only while it may be served
     std::uint64_t size() const { return queue.size() + unseen + returned; }
   };
@@ -184,9 +186,10 @@ class FairTable {
   // What a lease has changed in the turns.
   struct TakenTurn {
     std::optional<Nanos> served_at;  // of the key, before the lease
-    std::uint64_t last;              // of its lane, like `retry_was_next`
+    std::uint64_t last;              // of its lane, like the last two
     std::uint64_t free_turn : 48;    // the record's Free::turn
     bool retry_was_next : 1;
+    std::uint8_t passed : 8;
   };
 
   Key& key_of(std::uint64_t hash);
@@ -223,7 +226,8 @@ class FairTable {
   std::optional<Offset> first_unseen(const Key& key, const Lane& lane) const;
   // REQUIRES: the lane has one.
   const Free& first_returned(const Key& key, const Lane& lane) const;
-  Choice choose(const Key& key, const Lane& lane) const;
+  // Returns the record that takes the lane's turn. That may be one of a worse lane of its key.
+  Choice choose(const Key& key, const Lane& turn) const;
   const Lane& lane_with_first_unseen(const Key& key) const;
   void correct_waiting(const Key& key, KeyLoad& load, std::size_t& runs_left) const;
 
@@ -254,8 +258,9 @@ class FairTable {
   std::uint64_t keys_at_lease_limit_ = 0, keys_at_rate_limit_ = 0, keys_at_share_ = 0;
   std::uint64_t queue_bytes_ = 0;
   std::uint64_t returns_ = 0;
-  std::uint64_t debts_ = 0;  // the leases that are one of either kind
-  Nanos last_served_at_{0};  // no two keys have the same time
+  std::uint64_t debts_ = 0;   // the leases that are one of either kind
+  Nanos last_served_at_{0};   // no two keys have the same time
+  bool leaves_some_ = false;  // the share is less than the limit
   bool keeps_order_ = false, saves_memory_ = false;
 };
 

@@ -141,6 +141,30 @@ TEST(FairTable, Priorities_GoBeforeLeasesAndWithinOneKey) {
   EXPECT_EQ(b.serve(6, true), "aaccba");
 }
 
+TEST(FairTable, KeyAtItsLimit_GivesItsLowerPrioritiesTurnsOfItsOwn) {
+  FairBench b({true, 1});
+  b.commit("aaaaa", 5);
+  b.commit("aaaaa", 3);
+  b.commit(std::string(50, 'a'), 1);
+  std::string priorities;
+  for (int i = 0; i < 22; ++i) {
+    const Lease one = b.lease().value();
+    priorities += one.offset < Offset(5) ? '5' : one.offset < Offset(10) ? '3' : '1';
+    b.ack(one);
+  }
+  EXPECT_EQ(priorities, "1111111113111111111531");
+}
+
+TEST(FairTable, KeyWithItsShareOfThePartition_IsAtItsLimit) {
+  FairBench b;
+  b.keys.set_partition_limit(10);
+  b.commit(std::string(12, 'a'));
+  ASSERT_EQ(b.serve(8, true).size(), 8U);
+  EXPECT_FALSE(b.keys.is_at_lease_limit('a'));
+  ASSERT_EQ(b.serve(8, true), "a");
+  EXPECT_TRUE(b.keys.is_at_lease_limit('a'));
+}
+
 TEST(FairTable, SpareTurns_GoRoundTheKeysWhateverLeasesTheyHold) {
   FairBench b;
   b.commit("aaaaaaaa");
