@@ -20,7 +20,8 @@ constexpr std::size_t kGatherBytesMax = 64u << 10;
 constexpr std::size_t kGatheredRecords = 16;
 
 WriterState state_of(WalWriter& writer) {
-  return {writer.take_sealed(), writer.segment(), writer.health(), writer.free_bytes()};
+  return {writer.take_sealed(), writer.segment(), writer.health(), writer.free_bytes(),
+          writer.reserved_bytes()};
 }
 
 // Returns the outcome for `count` messages of a written group that has copies, from `index` on.
@@ -252,15 +253,27 @@ Task<void> Ingress::Impl::write_group() {
     WriterState writer;
   };
   group->first = durable_end;
-  if (o.mirrors != nullptr)
+  const Nanos began = env.clock.mono();
+  std::optional<Done> outcome;
+  // A mirror takes over the whole origin if it has a record that the WAL has refused.
+  if (o.mirrors != nullptr && (flying > reserved_bytes || active.origin != writing_origin)) {
+    auto reserve = [w = writer, bytes = flying, origin = writing_origin]() -> std::optional<Done> {
+      w->use_origin(origin);
+      const Result<void> reserved = w->reserve(bytes);
+      if (reserved) return std::nullopt;
+      return Done{reserved.error(), state_of(*w)};
+    };
+    outcome = co_await blocking(env, "wal reserve", std::move(reserve));
+  }
+  if (o.mirrors != nullptr && !outcome)
     group->copies = o.mirrors->send(writing_origin, durable_end, group->messages);
   auto job = [w = writer, group, origin = writing_origin]() -> Done {
     w->use_origin(origin);
     Result<Sequence> first = w->append(group->frames.bytes(), group->messages.size());
     return Done{std::move(first), state_of(*w)};
   };
-  const Nanos began = env.clock.mono();
-  Done done = co_await blocking(env, "wal append", std::move(job));
+  if (!outcome) outcome = co_await blocking(env, "wal append", std::move(job));
+  Done& done = *outcome;
   last_write = env.clock.mono() - began;
   if (o.timed) o.timed(last_write, flying);
   flying = 0;
@@ -289,6 +302,7 @@ bool Ingress::Impl::absorb(WriterState now) {
   if (active.first == active.end || active.first != now.active.first)
     seal_at = env.clock.mono() + o.segment_age_max;
   active = now.active;
+  reserved_bytes = now.reserved_bytes;
   free_bytes = now.free_bytes.value_or(free_bytes);
   if (now.health == WalWriter::Health::sync_failed) end_after_failed_sync();
   return !ended;

@@ -36,6 +36,7 @@ struct WriterState {
   SegmentInfo active;
   WalWriter::Health health;
   std::optional<std::uint64_t> free_bytes;
+  std::uint64_t reserved_bytes = 0;
 };
 
 struct Opened {
@@ -144,9 +145,10 @@ struct Ingress::Impl {
   std::map<OriginId, Sequence> ended_origins;
   std::optional<Sequence> unreadable;  // a read from here has failed
 
-  GroupPtr open_group;     // staged, not yet being written
-  std::size_t flying = 0;  // bytes being written
-  Nanos last_write{0};     // how long the last write and its sync took
+  GroupPtr open_group;               // staged, not yet being written
+  std::size_t flying = 0;            // bytes being written
+  std::uint64_t reserved_bytes = 0;  // see WalWriter
+  Nanos last_write{0};               // how long the last write and its sync took
   FrameBuffer spare;
   MirrorGate gate{env, o.mirrors, [this] { return state == State::open; },
                   [this] { return open_group->frames.size(); }};

@@ -70,6 +70,7 @@ void Ingress::Impl::opened(Opened files) {
   writer = std::move(files.writer);
   checkpoint_file = std::move(files.checkpoint_file);
   active = writer->segment();
+  reserved_bytes = writer->reserved_bytes();
   writing_origin = active.origin;
   checkpoint = stored = found.checkpoint.lowest;
   durable_end = found.next;

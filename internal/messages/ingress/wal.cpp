@@ -110,8 +110,12 @@ Result<void> WalWriter::cut() {
   return ok();
 }
 
-Result<Sequence> WalWriter::append(std::span<std::byte> frames, std::uint64_t count) {
-  NARAD_ASSERT(count > 0);
+std::uint64_t WalWriter::reserved_bytes() const {
+  const std::uint64_t limit = std::min(allocated_, options_.segment_bytes_max);
+  return health_ == Health::good ? limit - std::min(limit, end_) : 0;
+}
+
+Result<void> WalWriter::reserve(std::uint64_t bytes) {
   if (health_ == Health::sync_failed) {
     return Error(Errc::internal, cat("an earlier sync of ", path_, " failed"));
   }
@@ -121,11 +125,16 @@ Result<Sequence> WalWriter::append(std::span<std::byte> frames, std::uint64_t co
   if (next_origin_ != origin_) {
     NARAD_TRY(begin_next(next_origin_));
   }
-  if (end_ > kSegmentHeaderBytes && end_ + frames.size() > options_.segment_bytes_max) {
+  if (end_ > kSegmentHeaderBytes && end_ + bytes > options_.segment_bytes_max) {
     NARAD_TRY(roll());
   }
-  wanted_ = frames.size();
-  NARAD_TRY(preallocate(end_ + frames.size()));
+  wanted_ = bytes;
+  return preallocate(end_ + bytes);
+}
+
+Result<Sequence> WalWriter::append(std::span<std::byte> frames, std::uint64_t count) {
+  NARAD_ASSERT(count > 0);
+  NARAD_TRY(reserve(frames.size()));
   seal_frames(frames, count, origin_, next_, Sequence(next_.value() - 1));
   if (auto r = write_all(*file_, frames, end_); !r) {
     const Error why = with_final_name(r.error(), path_);

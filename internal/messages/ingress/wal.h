@@ -98,6 +98,10 @@ class WalWriter {
   // unknown_outcome, or if health() is sync_failed, the group may survive a crash. After any other
   // error none of it is in the file, and the next group reuses its sequences.
   Result<Sequence> append(std::span<std::byte> frames, std::uint64_t count);
+  // Makes room for a group of that size, as append() otherwise does.
+  Result<void> reserve(std::uint64_t bytes);
+  // Returns the size of the largest group that needs no further disk space.
+  std::uint64_t reserved_bytes() const;
   // Sets the origin of later groups. If it differs, the next append begins a segment.
   void use_origin(OriginId origin) { next_origin_ = origin; }
   // Truncates the remains of a failed append, and preallocates the space that the last append

@@ -88,6 +88,16 @@ TEST_F(WalMirrors, NoMirrorHasRoom_OnlyTheFirstAttemptIsStored) {
   EXPECT_EQ(count_stored(), 2U);
 }
 
+TEST_F(WalMirrors, OwnDiskIsNearlyFull_NoMirrorGetsTheRefusedMessage) {
+  ASSERT_TRUE(produce(topic, "accepted"));
+  ASSERT_TRUE(replace_file(machine(1).disk(), "/other", Bytes(40U << 20U)));
+  machine(1).disk().faults.capacity_bytes = machine(1).disk().used_bytes() / 96 * 100;
+  EXPECT_EQ(produce(topic, std::string(600'000, 'x')).error().code(), Errc::unavailable);
+  sim.run_for(30s);
+  EXPECT_EQ(count_stored(), 1U);
+  EXPECT_EQ(possible_duplicates(), 0);
+}
+
 TEST_F(WalMirrors, MirrorsSyncTooSlowly_OnlyTheFirstAttemptIsStored) {
   for (const int i : {2, 3}) machine(i).disk().faults.sync_latency = 6s;
   EXPECT_EQ(produce(topic, "job").error().code(), Errc::unknown_outcome);
