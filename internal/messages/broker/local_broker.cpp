@@ -5,7 +5,6 @@
 
 #include "internal/core/model/disks/store_errors.h"
 #include "internal/core/model/messages/attributes.h"
-#include "internal/messages/broker/dead_letter_room.h"
 #include "internal/storage/deduplication/deduplicator.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/adopted_position.h"
@@ -420,8 +419,12 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
-  if (feature_level() >= kStragglersFeatureLevel && are_dead_letters(batch)) {
-    NARAD_CO_TRY(co_await check_room_for_dead_letters(env_, pin->directory, batch));
+  CommitRoom::Claim claim(room_, batch);
+  if (feature_level() >= kStragglersFeatureLevel && !claim.is_known_to_fit(pin->directory)) {
+    if (const Result<void> room = co_await claim.measure(pin->directory); !room) {
+      if (pin->role) pin->role->seek_room(room.error());
+      co_return room.error();
+    }
   }
   // Nothing may suspend until the batch is queued: a deletion waits only for queued batches.
   metastore_.view()->deletions.drop_covered(batch);

@@ -10,6 +10,7 @@
 #include "internal/core/model/queues/backup_state.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/queue_messages.h"
+#include "internal/messages/broker/commit_room.h"
 #include "internal/messages/broker/fair_turns.h"
 #include "internal/messages/broker/per_topic.h"
 #include "internal/messages/broker/revocations.h"
@@ -289,6 +290,7 @@ class LocalBroker {
   bool has_had_consumers_ = false;  // of any topic, since the start
   Turns search_turns_{env_};
   Event step_{env_};  // ends that delay for all batches at once
+  CommitRoom room_{env_};
 };
 
 }  // namespace narad::broker

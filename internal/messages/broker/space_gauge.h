@@ -1,6 +1,6 @@
 #pragma once
-// SpaceGauge decides whether a disk has room for messages that bypass the ingress WAL, by the same
-// rule as the WAL. It measures rarely while much is free. Pure.
+// SpaceGauge decides whether a disk has room for messages. It measures rarely while much is free.
+// Pure.
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
@@ -17,10 +17,14 @@ class SpaceGauge {
     allowance_ -= bytes;
     return true;
   }
-  // Whether they are accepted, given a new measurement.
-  bool admit(std::uint64_t bytes, std::chrono::nanoseconds now, DiskRoom disk) {
-    allowance_ = (disk.spare() - std::min(disk.spare(), bytes)) / kShare;
+  // A measurement has shown that the disk may take that many more bytes.
+  void note(std::uint64_t spare, std::chrono::nanoseconds now) {
+    allowance_ = spare / kShare;
     valid_until_ = now + std::chrono::seconds(1);
+  }
+  // Whether the rule of the ingress WAL accepts them, given a new measurement.
+  bool admit(std::uint64_t bytes, std::chrono::nanoseconds now, DiskRoom disk) {
+    note(disk.spare() - std::min(disk.spare(), bytes), now);
     return disk.admits(bytes);
   }
 

@@ -46,6 +46,7 @@ class Owner final : public storage::ReplicaRole,
   // Whether only the return of a silent member, or a promotion, lets it begin its epoch.
   bool awaits_silent_member() const { return awaits_silent_member_ && current(); }
   void call_followers() override;
+  void seek_room(const Error& why) override;
   bool busy() const override;
   Task<void> stop() override;
 
@@ -108,6 +109,7 @@ class Owner final : public storage::ReplicaRole,
 
   // Keeps the epoch after a write has found no space, and looks for a successor.
   void go_on_without_space(const Error& why);
+  void give_way(const Error& why);
   Task<void> resign_while_full(std::string why);
   Task<void> close_to_withdraw();
   // Returns where the uncommitted records begin that a closing owner must not leave behind.

@@ -1,5 +1,6 @@
 // The owner's answers to full disks. Only acks can make room, so leases, purges and freeing must go
 // on while records cannot be written.
+#include <algorithm>
 #include <utility>
 
 #include "internal/replication/replicas/owner.h"
@@ -15,9 +16,23 @@ constexpr Nanos kFlushBeforeWithdrawal = std::chrono::milliseconds(500);
 
 // The write was rolled back before any follower saw it, so its offsets may be used again.
 void Owner::go_on_without_space(const Error& why) {
-  context_.note_write_failure(id_);
   news_.notify_all();  // it may have begun a segment
   wrote_nothing();
+  give_way(why);
+}
+
+// If the other disks are nearly full too, a hand-over would only interrupt the freeing.
+void Owner::seek_room(const Error& why) {
+  const Row row = current();
+  const auto has_room = [&](const PartitionReplica& replica) {
+    const auto* member = row.view->members.find(replica.node);
+    return replica != row->owner() && member != nullptr && member->fault_of(replica.disk).empty();
+  };
+  if (row && std::ranges::any_of(row->in_sync, has_room)) give_way(why);
+}
+
+void Owner::give_way(const Error& why) {
+  context_.note_write_failure(id_);
   const Row row = current();
   if (row && row->in_sync.size() > row.min_in_sync && !std::exchange(seeking_space_, true))
     tasks_.spawn("replica owner: resign", resign_while_full(std::string(why.text())));

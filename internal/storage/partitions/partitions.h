@@ -54,6 +54,8 @@ class ReplicaRole {
   virtual std::string why_waiting() const { return {}; }
   // Makes an owner compare its log and consumer state with its followers' again.
   virtual void call_followers() {}
+  // A commit was refused because the disk is nearly full. Another replica may have room.
+  virtual void seek_room(const Error& why) {}
   // Makes the consumer state, as it is now, durable on every in-sync follower. Fails with
   // unavailable after `timeout`.
   virtual Task<Result<void>> share_consumers(Nanos timeout) { co_return ok(); }

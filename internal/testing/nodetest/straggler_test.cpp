@@ -374,5 +374,22 @@ TEST_F(Stragglers, DeadLettersOnANearlyFullDisk_LeaveRoomAndArriveInSmallBatches
   EXPECT_LT(most_used, disk.faults.capacity_bytes / 100 * 99);
 }
 
+TEST_F(Stragglers, ChildThatDoesNotFit_LeavesTheRoomThatFreeingNeeds) {
+  begin_freeing(1, 3'600'000);
+  padding = 50'000;
+  for (int i = 0; i < 40; ++i) produce(1);
+  sim::SimFs& disk = c.machine(1).disk();
+  ASSERT_TRUE(replace_file(disk, "/other", Bytes(40U << 20U)));
+  disk.faults.capacity_bytes = disk.used_bytes() + 2'400'000;
+  const Topic child = c.on(1, c.broker(1).create_topic(topic_spec("child", 1))).value();
+  metastore::LinkSpec from_earliest = link();
+  from_earliest.from = metastore::CopyFrom::earliest;
+  ASSERT_TRUE(c.on(1, c.broker(1).attach_child(child.name, child.incarnation, from_earliest)));
+  c.sim.run_for(30s);
+  EXPECT_LT(disk.used_bytes(), disk.faults.capacity_bytes / 1000 * 985);
+  ASSERT_TRUE(disk.remove("/other"));
+  wait_until([&] { return progress(child).backlog == 40; });
+}
+
 }  // namespace
 }  // namespace narad::node

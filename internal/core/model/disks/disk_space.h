@@ -29,9 +29,9 @@ constexpr std::uint64_t segment_bytes_on(std::uint64_t total_bytes) {
   return std::max<std::uint64_t>(total_bytes / 128, 64U << 10U);
 }
 
-// Returns the bytes that a commit of dead letters must leave free. The fault `full` begins at half
-// of them, and would take the partitions from the node that has to free their sources.
-constexpr std::uint64_t kept_from_dead_letters(std::uint64_t total_bytes) {
+// Returns the bytes that a commit must leave free. The fault `full` begins at half
+// of them, and would take the partitions from the node that has to free them.
+constexpr std::uint64_t kept_for_freeing(std::uint64_t total_bytes) {
   return std::min<std::uint64_t>(total_bytes / 50, 128U << 20U);
 }
 
