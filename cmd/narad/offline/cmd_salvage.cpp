@@ -187,9 +187,9 @@ class Salvage {
     if (options.unacked && !copy.acks) {
       say(cat(copy.directory, " has no consumer position, so every record counts as not acked"));
     }
-    if (const auto& start = copy.missing_start; start &&
-                                                !start->is_loss(*options.now, std::nullopt) &&
-                                                !(copy.acks && copy.acks->frontier >= copy.first)) {
+    if (const auto& start = copy.missing_start;
+        start && !start->is_loss(*options.now, std::nullopt) &&
+        !(copy.acks && copy.finished_below() >= copy.first)) {
       say(cat(copy.directory, " lacks ", salvage::describe(start->offsets, "offset"),
               ". If the topic's retention cannot have removed them, the copy is incomplete"));
     }
@@ -300,7 +300,7 @@ int run_salvage(const Arguments& args, Terminal& terminal) {
   }
   defer_interrupts();
   if (args.flag("produce")) {
-    const int status = run_session(args, terminal, run_produce);
+    const int status = run_session(args, terminal, run_produce, {.produces = true});
     // These two come from run_session(), for TLS flags that cannot be used.
     return status == 1 || status == kUnknown ? bits::kUsage : status;
   }

@@ -34,7 +34,10 @@ class TopicPlanner {
       const bool replica =
           node_.state != nullptr ? owned(partition)->replicated() : partition.replicated;
       const bool opens = replica ? plan_replica_log(partition) : plan_log(partition, owners);
-      if (opens && incarnation) plan_consumer(partition, *incarnation);
+      if (!opens || !incarnation) continue;
+      const std::size_t earlier_steps = plan_.steps.size();
+      plan_consumer(partition, *incarnation);
+      if (replica) leave_to_the_cluster(earlier_steps);
     }
   }
 
@@ -223,6 +226,17 @@ class TopicPlanner {
       }
       plan_.steps.push_back(std::move(step));
     }
+  }
+
+  // Damaged consumer state makes a node fetch that of the other replicas. After a repair, it would
+  // trust what is left.
+  void leave_to_the_cluster(std::size_t first_step) {
+    for (std::size_t i = first_step; i < plan_.steps.size(); ++i) {
+      plan_.obstacles.push_back({plan_.steps[i].problem,
+                                 "start the node. It takes the acks, leases and delivery counts "
+                                 "from the other replicas, and writes the file again"});
+    }
+    plan_.steps.resize(first_step);
   }
 
   void plan_delivery_counts(const PartitionFacts& partition, Incarnation incarnation) {

@@ -141,5 +141,19 @@ TEST_F(StoppedReplicas, DamagedFollower_RepairKeepsItsLogAndTheClusterRestoresIt
   EXPECT_THAT(problems(), IsEmpty()) << text;
 }
 
+TEST_F(StoppedReplicas, DamagedConsumerState_RepairLeavesItToTheCluster) {
+  for (const char* name : {"/consumer.offset", "/consumer.deliveries", "/consumer.leases"})
+    ASSERT_TRUE(replace_file(disk(), directory + name, as_bytes("damaged")));
+  const auto before = live_files(disk());
+  ASSERT_TRUE(run_repair()) << text;
+  EXPECT_THAT(text, HasSubstr("from the other replicas"));
+  EXPECT_EQ(differences(before, live_files(disk())), "") << text;
+  start_all();
+  node::produce_some(*this, topic, 0, 1);
+  sim.run_for(130s);
+  stop_all();
+  EXPECT_THAT(problems(), IsEmpty()) << text;
+}
+
 }  // namespace
 }  // namespace narad::repair

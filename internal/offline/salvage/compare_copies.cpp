@@ -5,6 +5,7 @@
 #include "internal/offline/salvage/copy_reader.h"
 #include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/assert.h"
+#include "pkg/seglog/names.h"
 
 namespace narad::salvage {
 namespace {
@@ -55,11 +56,27 @@ LogHistory log_history_of(const Copy& copy) {
 
 namespace {
 
+// Reads the log as far as it has stand-ins.
+bool may_lack_stand_ins(FileSystem& fs, const Copy& owner, const std::vector<std::string>& names) {
+  if (owner.stand_ins_end == Offset(0)) return false;
+  const auto marks_damage = [](const std::string& name) {
+    return seglog::parse_log_file_name(name, seglog::kUnreadableSuffix).has_value();
+  };
+  if (owner.stand_ins_end > owner.end || std::ranges::any_of(names, marks_damage)) return true;
+  const auto reader = read_copy(fs, owner, {{0, owner.first.value()}, false});
+  while (const std::optional<Item> item = reader->next()) {
+    const auto* gap = std::get_if<Gap>(&*item);
+    if (gap != nullptr && gap->may_hide_records()) return true;
+    if (gap == nullptr && std::get<Record>(*item).number + 1 >= owner.stand_ins_end.value()) break;
+  }
+  return false;
+}
+
 KeptRange kept_range_of(FileSystem& fs, const Copy& owner) {
   const auto names = fs.list(owner.directory);
   const std::optional<MoveMarker> marker = transfer::read_history(fs, owner.directory, {}).marker;
   return {owner.first, owner.settled_below,
-          names && owner.stand_ins_end <= owner.end
+          names && !may_lack_stand_ins(fs, owner, names.value())
               ? transfer::unexplained_below(names.value(), owner.first, marker)
               : owner.first};
 }

@@ -7,6 +7,7 @@
 #include "internal/storage/datadir/data_dir.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/delivery/stored_state.h"
+#include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/hwm.h"
@@ -45,6 +46,7 @@ class Describer {
     sort_files();
     identify_partition();
     read_consumer_state();
+    read_cursors();
     find_end();
     find_missing_segments();
     find_settled_mark();
@@ -302,6 +304,18 @@ class Describer {
       if (count.rescheduled)
         copy_.rescheduled[count.offset] = {dated,
                                            dated.plus(static_cast<std::int64_t>(count.wait_ms))};
+    }
+  }
+
+  // A cursor that cannot be read may have copied nothing.
+  void read_cursors() {
+    for (const std::string& name : names_) {
+      if (!fanout::is_cursor_file_name(name)) continue;
+      const auto bytes = small_file(name, kHwmFileBytesMax);
+      const auto cursor = bytes && copy_.incarnation
+                              ? fanout::decode_cursor_file(*bytes, *copy_.incarnation)
+                              : std::nullopt;
+      copy_.uncopied_from = std::min(copy_.uncopied_from, cursor ? cursor->next : Offset(0));
     }
   }
 

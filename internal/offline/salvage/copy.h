@@ -79,6 +79,8 @@ struct Copy {
   // From the consumer files, or for an unfinished copy from the source's last listing. Nothing if
   // there is no usable position.
   std::optional<Acks> acks;
+  // The lowest position of its fan-out cursors. A child may lack the records from here on.
+  Offset uncopied_from{UINT64_MAX};
   // From `consumer.deliveries` and `consumer.leases`.
   std::map<Offset, NewDueTime> rescheduled;
   // From staging.json or move.marker, else from the names of the directory and its parents. A
@@ -94,6 +96,13 @@ struct Copy {
   // One sentence, beginning with a path, for each file that could not be used for this description.
   std::vector<std::string> remarks;
 
+  // Whether the record is acked, and every child has it.
+  bool has_finished(Offset offset) const {
+    return acks && acks->contains(offset) && offset < uncopied_from;
+  }
+  Offset finished_below() const {
+    return acks ? std::min(acks->frontier, uncopied_from) : Offset(0);
+  }
   std::uint64_t bytes() const;  // of the segments
 };
 

@@ -6,6 +6,7 @@
 #include "internal/offline/salvage/selection.h"
 #include "internal/offline/salvage/store_for_test.h"
 #include "internal/storage/delivery/consumer_state.h"
+#include "internal/storage/fanout_cursors/cursor_file.h"
 
 namespace narad::salvage {
 namespace {
@@ -63,6 +64,13 @@ TEST_F(StragglersOfACopy, AreAckedByTheOffsetsOfTheirMessages) {
   put(fs, join_path(kCopy, delivery::kSnapshotFileName),
       as_chars(delivery::encode_snapshot({kIncarnation.value(), 1}, acks)));
   EXPECT_THAT(selected({.unacked = true}), ElementsAre(7, 24));
+
+  // A child still lacks the records from its cursor on, or all of them if that is damaged.
+  const std::string cursor = join_path(kCopy, fanout::cursor_file_name("child"));
+  put(fs, cursor, as_chars(fanout::encode_cursor_file({1, 1, Offset(22), "child"}, kIncarnation)));
+  EXPECT_THAT(selected({.unacked = true}), ElementsAre(7, 22, 23, 24));
+  put(fs, cursor, "damaged");
+  EXPECT_THAT(selected({.unacked = true}), ElementsAre(3, 7, 20, 21, 22, 23, 24));
 }
 
 TEST_F(StragglersOfACopy, AreStrandedIfTheOwnerLacksTheirStandIns) {
@@ -71,6 +79,19 @@ TEST_F(StragglersOfACopy, AreStrandedIfTheOwnerLacksTheirStandIns) {
   write("/promoted", false);
   EXPECT_THAT(selected({.against = must(describe_copy(fs, "/owner"))}), ElementsAre());
   EXPECT_THAT(selected({.against = must(describe_copy(fs, "/promoted"))}), ElementsAre(3, 7));
+}
+
+TEST_F(StragglersOfACopy, ThatHasTheOriginals_AreStrandedIfTheOwnersStandInIsDamaged) {
+  const auto older = open_copy(fs, {.directory = kCopy, .replicated = true});
+  must(older->append_marker(RaftIndex(1)));
+  append_until(*older, 20);
+  must(older->close());
+  write("/owner");
+  EXPECT_THAT(selected({.against = must(describe_copy(fs, "/owner"))}), ElementsAre());
+  const std::string segment = join_path("/owner", seglog::segment_name(Offset(20)));
+  const Bytes bytes = fs.seen_bytes(segment).value();
+  ASSERT_TRUE(fs.corrupt(segment, as_chars(bytes).find(payload_of(3)), std::byte{1}));
+  EXPECT_THAT(selected({.against = must(describe_copy(fs, "/owner"))}), ::testing::Contains(3));
 }
 
 TEST_F(StragglersOfACopy, ThatEndsBeforeTheirStandIns_AreAGap) {

@@ -106,8 +106,7 @@ std::optional<Record> Selection::next() {
 bool Selection::is_acked(const Record& record) const {
   if (source_.wal) return record.dispatched;
   // The offset of a detached record may have been used again, so an ack says nothing about it.
-  const std::optional<Acks>& acks = source_.copy->acks;
-  return !record.detached && acks && acks->contains(Offset(record.number));
+  return !record.detached && source_.copy->has_finished(Offset(record.number));
 }
 
 bool Selection::select(const Record& record) {
@@ -138,7 +137,7 @@ void Selection::count(const Gap& gap) {
   if (options_.unacked && !gap.open_ended && gap.numbers.count() > 0) {
     std::uint64_t settled = 0;
     if (source_.wal && source_.wal->checkpoint) settled = source_.wal->checkpoint->lowest.value();
-    if (source_.copy && source_.copy->acks) settled = source_.copy->acks->frontier.value();
+    if (source_.copy) settled = source_.copy->finished_below().value();
     if (gap.numbers.to <= settled) return;
   }
   if (gap.may_hide_records()) {

@@ -33,7 +33,8 @@ Result<Copy> describe_partition(FileSystem& fs, const std::string& directory,
 
 struct SelectionOptions {
   std::optional<Copy> against{};  // leave out the records that this copy holds or has finished
-  // Leave out the records that the copy's own consumers have acked, or that a WAL has dispatched.
+  // Leave out the records that the copy's own consumers have acked and its children have got, or
+  // that a WAL has dispatched.
   bool unacked = false;
   std::string topic{};                       // for a WAL: leave out other topics, if not empty
   std::function<void(const Gap&)> on_gap{};  // called for each gap that may affect the selection

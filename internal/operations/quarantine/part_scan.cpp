@@ -276,7 +276,7 @@ std::vector<CommitRecord> PartScan::classify(Batch& batch,
     const RecordVerdict verdict = verdict_on(stored_at, stored_at && is_held(*stored_at));
     if (is_accounted_for(verdict)) {
       ++report.at_owner;
-    } else if (offset && copy.acks && copy.acks->contains(*offset)) {
+    } else if (offset && copy.has_finished(*offset)) {
       ++report.acked;
     } else if (verdict == RecordVerdict::presumed) {
       count_presumed(report);

@@ -91,6 +91,8 @@ storage::Partitions::Work beginning_of(const Context& context, const Row& row, N
     // No crash may leave a log that does not know that it lacks older unsettled messages.
     if (r.stand_ins_end > Offset(0)) {
       NARAD_TRY(seglog::mark_stand_ins(fs, directory, r.stand_ins_end));
+    }
+    if (r.stand_ins_end > Offset(0) || r.settled_below > Offset(0)) {
       NARAD_TRY(seglog::mark_settled(fs, directory, r.settled_below, r.settled_below));
     }
     NARAD_TRY(seglog::create_replica(fs, directory, r.log, r.first));

@@ -211,6 +211,26 @@ TEST_F(ReplicaDisks, OwnerChangesItsDisk_AcksFollowAndAllCopiesStayInSync) {
   EXPECT_TRUE(is_only_on_volume(2));
 }
 
+TEST_F(ReplicaDisks, OwnerChangesItsDisk_ItsLogStillProvesWhatWasFreed) {
+  create({"n2", "n3", "n4"});
+  metastore::TopicPatch patch;
+  patch.keep_acked = kKeepAckedNone;
+  ASSERT_TRUE(on(1, broker(1).alter_topic(topic.name, patch)));
+  (void)produce_some(*this, topic, 0, 200);
+  (void)consume_all(*this, 1, topic);
+  sent.clear();
+  sim.run_for(1min);
+  const auto mark = [&] {
+    return running(2).node.partitions().find_replica(id)->log->view()->settled_below;
+  };
+  const Offset freed = mark();
+  ASSERT_GT(freed, Offset(0));
+  order({id, "", "/volume"});
+  ASSERT_TRUE(sim.run_until([&] { return !row().moving(); }, 10s));
+  (void)produce_some(*this, topic, 0, 1);
+  EXPECT_GE(mark(), freed);
+}
+
 TEST_F(ReplicaDisks, OwnersNewDiskHasItsCopyFromBeforeReplication_TheSweepRemovesThatFirst) {
   topic = on(1, broker(1).create_topic(topic_spec("t", 1))).value();
   ASSERT_TRUE(narad::node::move_to(*this, topic, 2));
