@@ -114,6 +114,7 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
   links_ = std::make_unique<links::LinkWatch>(env_, data_.identity().node_id,
                                               config_.replication.failover_after, metastore, peers_,
                                               server_);
+  stop_notice_ = std::make_unique<links::StopNotice>(env_, *links_, peers_, server_);
   server_.serve_detours(*this, peers_);
   auto balancer = std::make_unique<placement::Balancer>(
       env_, *consensus_, membership_->leadership(), balancer_options(config_));
@@ -121,6 +122,9 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
   membership_->place_with(std::move(balancer));
   placement::Operations::Parts parts{*consensus_, membership_->leadership(),
                                      data_.identity().node_id, balancer_, &peers_};
+  parts.why_needed_as_relay = [this](const std::string& node) {
+    return links_->why_needed_as_relay(node);
+  };
   operations_ =
       std::make_unique<placement::Operations>(env_, std::move(parts), operations_options(config_));
 }

@@ -16,7 +16,7 @@
 #include <string>
 #include <vector>
 
-#include "internal/cluster/links/link_watch.h"
+#include "internal/cluster/links/stop_notice.h"
 #include "internal/cluster/membership/membership.h"
 #include "internal/cluster/membership/proposal_forwarder.h"
 #include "internal/cluster/membership/raft_consensus.h"
@@ -90,6 +90,8 @@ class ClusterPlane final : public raftnode::Transport,
   placement::BalancerReport balance() const;
   cluster::Membership& membership() { return *membership_; }
   const links::LinkWatch& links() const { return *links_; }
+  // Null before attach().
+  links::StopNotice* stop_notice() { return stop_notice_.get(); }
   placement::Operations& operations() { return *operations_; }
   // The peer client, for parts that are constructed elsewhere. Valid until stop().
   peer::Caller& caller() { return peers_; }
@@ -131,6 +133,7 @@ class ClusterPlane final : public raftnode::Transport,
   broker::RemoteOwners owners_;
   std::unique_ptr<cluster::Membership> membership_;  // from attach() on
   std::unique_ptr<links::LinkWatch> links_;          // likewise
+  std::unique_ptr<links::StopNotice> stop_notice_;   // likewise
   placement::Balancer* balancer_ = nullptr;          // likewise; owned by `membership_`
   placement::AskSize ask_size_;
   std::unique_ptr<placement::Operations> operations_;  // likewise

@@ -60,6 +60,12 @@ void Link::on_pause(Time now) {
 // keeps its route, because its probes still work on an old connection.
 void Link::on_other_end_reversed() { direct_for_ = Time(0); }
 
+bool Link::on_stop_of(const std::string& node) {
+  if (route_.via != node) return false;
+  direct_for_ = Time(0);
+  return !broken();
+}
+
 bool Link::searches(Time now) const {
   return doubted_since_ && (failed_ || now - *doubted_since_ >= patience_);
 }

@@ -33,6 +33,8 @@ class Link {
   // Call if the other node takes the reverse route to this one. This node then leaves a detour as
   // soon as the direct route works.
   void on_other_end_reversed();
+  // That node is about to stop. Returns true if it is the relay, and the direct route works again.
+  bool on_stop_of(const std::string& node);
 
   // ---- Decisions
 

@@ -141,6 +141,28 @@ std::string LinkTable::why_excluded(Time now) const {
   return {};
 }
 
+std::vector<std::string> LinkTable::reachable(Time now) const {
+  std::vector<std::string> nodes;
+  for (const auto& [id, member] : members_) {
+    if (!member.link.unreachable(now)) nodes.push_back(id);
+  }
+  return nodes;
+}
+
+std::string LinkTable::why_needed_as_relay(const std::string& node, Time now) const {
+  std::vector<std::string> others = reachable(now);
+  others.push_back(self_);
+  std::erase(others, node);
+  if (others.size() != 2) return {};
+  for (const auto& [from, to] :
+       {std::pair(others[0], others[1]), std::pair(others[1], others[0])}) {
+    if (from == self_ ? members_.at(to).link.route().kind == Route::Kind::relay
+                      : said(members_.at(from), to, now) == LinkStatus::relayed)
+      return cat(from, " calls ", to, " through ", node);
+  }
+  return {};
+}
+
 std::vector<std::string> LinkTable::broken_links() const {
   std::vector<std::string> texts;
   for (const auto& [id, member] : members_) {

@@ -41,6 +41,9 @@ class LinkTable {
   std::string why_excluded(Time now) const;
   // Returns one sentence for each link that is known to be broken while both of its nodes run.
   std::vector<std::string> broken_links() const;
+  std::vector<std::string> reachable(Time now) const;
+  // Returns a sentence if two other members use a relay, and only `node` can be one. Otherwise "".
+  std::string why_needed_as_relay(const std::string& node, Time now) const;
 
  private:
   struct Member {

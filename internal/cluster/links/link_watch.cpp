@@ -43,6 +43,17 @@ Task<void> LinkWatch::stop() {
   co_await tasks_.stop();
 }
 
+Task<void> LinkWatch::leave_relay(std::string relay) {
+  bool has_left = false;
+  for (const std::string& node : reachable()) {
+    Link& link = *table_.link(node);
+    if (tasks_.stopping() || !link.on_stop_of(relay)) continue;
+    look(node, link);
+    has_left = true;
+  }
+  if (has_left) co_await sleep_for(env_, patience_);
+}
+
 bool LinkWatch::on_calling(const std::string& node) {
   if (Link* link = table_.link(node); link != nullptr && link->on_use()) rescheduled_.notify_all();
   return !table_.excludes(node);

@@ -33,6 +33,13 @@ class LinkWatch final : private peer::LinkObserver {
   // See LinkTable.
   std::string why_excluded() const { return table_.why_excluded(env_.clock.mono()); }
   std::vector<std::string> broken_links() const { return table_.broken_links(); }
+  std::vector<std::string> reachable() const { return table_.reachable(env_.clock.mono()); }
+  std::string why_needed_as_relay(const std::string& node) const {
+    return table_.why_needed_as_relay(node, env_.clock.mono());
+  }
+  // Ends the detours through that node where the direct route works, and gives their calls time to
+  // finish.
+  Task<void> leave_relay(std::string relay);
 
  private:
   bool on_calling(const std::string& node) override;

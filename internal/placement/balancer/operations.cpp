@@ -85,6 +85,7 @@ Operations::Operations(Env& env, Parts parts, OperationsOptions options)
       caller_(parts.caller),
       node_(std::move(parts.node)),
       own_status_(std::move(parts.own_status)),
+      why_needed_as_relay_(std::move(parts.why_needed_as_relay)),
       options_(std::move(options)) {}
 
 void Operations::add_routes(peer::Server& server) {
@@ -341,7 +342,8 @@ Task<Result<StopVerdict>> Operations::safe_to_stop(std::string node) {
   NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
   const metastore::ViewPtr view = consensus_.view();
   if (!view->members.contains(node)) co_return no_member(node);
-  co_return check_stop(*view, node, consensus_.raft().configuration, known, absent);
+  co_return check_stop(*view, node, consensus_.raft().configuration, known, absent,
+                       why_needed_as_relay_ ? why_needed_as_relay_(node) : "");
 }
 
 Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint64_t hold_ms) {
@@ -350,7 +352,8 @@ Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint6
     if (!view->members.contains(node)) co_return no_member(node);
     const std::set<std::string> absent = co_await absent_voters(node);
     NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
-    StopVerdict verdict = check_stop(*view, node, consensus_.raft().configuration, known, absent);
+    StopVerdict verdict = check_stop(*view, node, consensus_.raft().configuration, known, absent,
+                                     why_needed_as_relay_ ? why_needed_as_relay_(node) : "");
     if (!only_backlog(verdict)) co_return verdict;
     metastore::Command entry =
         metastore::HoldMember{node, hold_ms, view->versions.members, env_.clock.wall_millis()};

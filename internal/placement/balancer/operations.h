@@ -54,6 +54,8 @@ class Operations {
     peer::Caller* caller = nullptr;
     // Returns this node's drain status on a node that sends no heartbeats; otherwise unset.
     std::function<wire::DrainStatus()> own_status = {};
+    // See links::LinkTable. Unset on a node without peers.
+    std::function<std::string(const std::string&)> why_needed_as_relay = {};
   };
   // Sets the function that fetches partition sizes. Until then, plans are made without sizes.
   void ask_sizes(AskSize ask) { ask_size_ = std::move(ask); }
@@ -127,6 +129,7 @@ class Operations {
   peer::Caller* const caller_;
   const std::string node_;
   const std::function<wire::DrainStatus()> own_status_;
+  const std::function<std::string(const std::string&)> why_needed_as_relay_;
   const OperationsOptions options_;
   AskSize ask_size_;
 };

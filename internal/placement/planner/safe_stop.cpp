@@ -34,13 +34,18 @@ class StopCheck {
     verdict_.node = node;
   }
 
-  StopVerdict run() {
+  StopVerdict run(const std::string& as_relay) {
     verdict_.replicated = replicated_partitions(state_, node_);
     scan_partitions();
     check_partitions();
     check_moves();
     check_messages();
     check_votes();
+    if (!as_relay.empty()) {
+      add_reason(StopRule::no_live_majority,
+                 cat(as_relay, ", so the cluster would lose its quorum without ", node_,
+                     ". Repair their link: the detour ends 30 seconds after that"));
+    }
     check_replicas();
     check_store();
     const Member& own = *state_.members.find(node_);
@@ -254,9 +259,9 @@ class StopCheck {
 
 StopVerdict check_stop(const State& state, const std::string& node,
                        const raft::Configuration& configuration, const wire::LeaderFacts& facts,
-                       const std::set<std::string>& absent) {
+                       const std::set<std::string>& absent, const std::string& as_relay) {
   NARAD_ASSERT(state.members.contains(node), node);
-  return StopCheck(state, node, configuration, facts, absent).run();
+  return StopCheck(state, node, configuration, facts, absent).run(as_relay);
 }
 
 }  // namespace narad::placement

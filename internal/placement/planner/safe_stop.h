@@ -20,9 +20,10 @@ inline constexpr std::uint64_t kAnswersWithinMs = 10'000;
 
 // `facts` come from the leader. `absent` are the voters that were asked just now and did not
 // respond as a working voter; a heartbeat alone would show a stop only after kAnswersWithinMs.
+// `as_relay` says which members reach each other only through the node, if any do.
 // REQUIRES: `node` is a member.
 StopVerdict check_stop(const metastore::State& state, const std::string& node,
                        const raft::Configuration& configuration, const wire::LeaderFacts& facts,
-                       const std::set<std::string>& absent);
+                       const std::set<std::string>& absent, const std::string& as_relay = {});
 
 }  // namespace narad::placement

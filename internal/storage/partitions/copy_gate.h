@@ -31,6 +31,7 @@ class CopyGate {
   Task<Hold> close(TopicPartition id, Haste haste);
   // The same for all partitions, for good. It is urgent.
   Task<void> close_all();
+  bool has_guards() const { return !state_->guards.empty(); }
 
  private:
   struct Holds {

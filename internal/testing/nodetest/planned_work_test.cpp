@@ -271,6 +271,38 @@ TEST_F(PlannedWork, AStopMeetsADeadLetter_ItIsStoredOnce) {
   EXPECT_EQ(progress(parent).backlog, 0U);
 }
 
+TEST_F(PlannedWork, AllNodesStopDuringACopy_TheOthersStayUntilItHasEnded) {
+  replicate();
+  auto copy = c.running(2).node.partitions().copy_gate().enter({parent.name, PartitionId(0)});
+  const std::vector stopped{begin_stop(1), begin_stop(2), begin_stop(3)};
+  c.sim.run_for(1s);
+  for (const auto& each : stopped) EXPECT_FALSE(*each);
+  EXPECT_EQ(row(parent).in_sync.size(), 3U);
+  copy.reset();
+  for (const int node : {1, 2, 3}) end_stop(node, stopped.at(static_cast<std::size_t>(node - 1)));
+}
+
+TEST_F(PlannedWork, TheOnlyRelay_IsNotSafeToStopAndIsLeftOnceTheLinkIsRepaired) {
+  replicate();
+  c.net.block(c.machine(1).id(), c.machine(2).id());
+  c.net.block(c.machine(2).id(), c.machine(1).id());
+  c.sim.run_for(15s);
+  for (const int asked : {1, 2, 3}) {
+    const StopVerdict verdict = c.on(asked, c.admin(asked).safe_to_stop("n3")).value();
+    ASSERT_THAT(verdict.reasons, SizeIs(1)) << asked;
+    EXPECT_THAT(verdict.reasons[0].detail, HasSubstr(" through n3"));
+  }
+  EXPECT_TRUE(c.on(3, c.admin(3).safe_to_stop("n1")).value().safe());
+  c.net.heal();
+  c.sim.run_for(5s);
+  const auto stopped = begin_stop(3);
+  c.sim.run_for(400ms);
+  ASSERT_FALSE(*stopped);
+  for (const int node : {1, 2})
+    EXPECT_EQ(c.machine(node).log().count("calls to a node take the direct route again"), 1U);
+  end_stop(3, stopped);
+}
+
 TEST_F(PlannedWork, AFollowerThatAChildNeedsHasStopped_TheChildGetsItsCopyOnce) {
   const Topic child = create_child("billing");
   place(child, 2);
