@@ -233,6 +233,10 @@ void Queue::check_leases(Job& job, const std::vector<Job*>& open, const Response
     broken(kLimitsHold, job, "its partition has too many leases");
   if (!job.content.key.empty() && exceeds(settings_.key_in_flight_max, true))
     broken(kLimitsHold, job, "its key has too many leases");
+  if (const std::int64_t left_to_others = settings_.fair ? settings_.in_flight_max / 10 : 0;
+      left_to_others > 0 && !job.content.key.empty() &&
+      exceeds(settings_.in_flight_max - left_to_others, true))
+    broken(kLimitsHold, job, "its key has more than its share of the partition's leases");
 }
 
 // An idle key saves up one second's worth of deliveries.

@@ -174,6 +174,18 @@ int Operator::other() const {
 // ---- planned work ------------------------------------------------------------------------------
 
 Task<void> Operator::stop(std::vector<int> nodes) {
+  // A distant node takes longer for its copies than the others take to stop.
+  if (nodes.size() > 1 && random_.below(2) == 0) {
+    const sim::Link link{.latency_min = 1ms * random_.range(10, 40)};
+    for (const int node : nodes) {
+      if (node == node_) continue;
+      cluster_.net.set_link(node_, node, link);
+      cluster_.net.set_link(node, node_, link);
+    }
+  }
+  // Most stops are aimed at a copy.
+  for (int left = random_.below(4) == 0 ? 0 : 3'000; left > 0 && !cluster_.is_copying(); --left)
+    co_await client_.wait(1ms);
   // The nodes stop together, or one after the other.
   const Time gap = 1ms * (random_.below(2) == 0 ? 0 : random_.below(3'000));
   for (; !nodes.empty(); nodes.erase(nodes.begin())) {
@@ -185,6 +197,7 @@ Task<void> Operator::stop(std::vector<int> nodes) {
     return std::ranges::none_of(cluster_.joined(),
                                 [this](int node) { return cluster_.is_stopping(node); });
   });
+  cluster_.net.clear_links();
 }
 
 // A member of the previous release returns upgraded.
@@ -279,9 +292,25 @@ Task<void> Operator::isolate() {
 Task<void> Operator::break_link() {
   begin(kSilence, {node_, other()});
   cluster_.net.block(node_, other());
-  if (random_.below(2) == 0) cluster_.net.block(other(), node_);
+  const bool needs_relay = random_.below(2) == 0;
+  if (needs_relay) cluster_.net.block(other(), node_);
+  const Time began = cluster_.sim.now();
   co_await let_last();
+  if (needs_relay && cluster_.sim.now() > began + 8s) co_await check_relay_is_kept();
   cluster_.net.heal();
+}
+
+// Two of three nodes reach each other only through the third, so that one must not stop.
+Task<void> Operator::check_relay_is_kept() {
+  std::vector<int> relays = cluster_.joined();
+  std::erase_if(relays, [this](int node) { return node == node_ || node == other(); });
+  if (relays.size() != 1 || cluster_.newest()->feature_level < kPartialFailuresFeatureLevel)
+    co_return;
+  const std::string& relay = cluster_.machine(relays.front()).host();
+  const Reply verdict =
+      co_await client_.once({"GET", cat("/v1/cluster/members/", relay, "/safe-to-stop")});
+  if (verdict.body["safe"].raw() == "true")
+    co_await client_.give_up("no progress: the only relay is called safe to stop");
 }
 
 Task<void> Operator::reset_connections() {

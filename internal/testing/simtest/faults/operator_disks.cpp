@@ -1,5 +1,6 @@
 // The part of Operator that injects the faults of disks.
 #include <algorithm>
+#include <array>
 #include <cerrno>
 #include <utility>
 
@@ -72,10 +73,10 @@ Task<void> Operator::restart_while_full(const std::vector<int>& nodes) {
   }
 }
 
-// Another program takes all the space, or leaves 3 %, on one node after the other.
+// Another program takes all the space, or leaves 1.5 or 3 %, on one node after the other.
 Task<void> Operator::fill(std::vector<int> nodes) {
   begin(kFullDisk, {nodes.begin(), nodes.end()});
-  const std::uint64_t percent_left = random_.below(4) == 0 ? 3 : 0;
+  const std::uint64_t per_mille_left = std::array{0U, 0U, 15U, 30U}[random_.below(4)];
   if (is_over_ && nodes.size() > 1) cluster_.all_disks_stay_full = true;
   if (is_over_) resume_clients_();
   if (is_over_) co_await client_.wait(1ms * random_.below(4'000));
@@ -84,7 +85,8 @@ Task<void> Operator::fill(std::vector<int> nodes) {
     sim::SimFs& disk = cluster_.machine(node).disk();
     const auto ballast = disk.open(kBallastPath, OpenMode::create);
     const std::uint64_t available = disk.space("/").value().available;
-    const std::uint64_t left = std::min(available, disk.faults.capacity_bytes / 100 * percent_left);
+    const std::uint64_t left =
+        std::min(available, disk.faults.capacity_bytes / 1000 * per_mille_left);
     NARAD_ASSERT(ballast.value()->allocate(available - left));
     if (random_.below(3) != 0) co_await client_.wait(1ms * random_.below(3'000));
   }

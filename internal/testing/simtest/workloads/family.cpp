@@ -24,6 +24,8 @@ std::span<const Family::Operation> Family::operations() {
       {"settle_batch", 20, &Family::settle_batch, {"POST /ack:batch"}},
       {"crowd", 20, &Family::crowd, {}},
       {"compete", 15, &Family::compete, {}, false, 0},
+      {"share_limit", 15, &Family::share_limit, {}, false, 0},
+      {"overrun", 15, &Family::overrun, {}, false, 0},
       {"long_poll", 30, &Family::long_poll, {}},
       {"hang_up", 10, &Family::hang_up, {}},
       {"heartbeat", 15, &Family::heartbeat, {}, false, 8},

@@ -88,6 +88,7 @@ class Family {
 
   // full_disks.cpp
   Task<void> work_on_full_disks();
+  void check_room_for_freeing();
   Task<void> finish_committed(Queue& queue);
   Task<void> await_freeing(Queue& queue);
 
@@ -140,12 +141,19 @@ class Family {
   void add_jobs(std::vector<Content>& contents, std::int64_t count, const std::string& key,
                 int priority);
   Task<void> compete(Queue&);
+  // Whether the topic is fair and nearly empty, and only the limits of its leases hold jobs back.
+  static bool suits_turns(Queue& queue);
+  Task<void> finish_all(Queue& queue);
+  // Returns a test of whether nothing has disturbed the topic since this call.
+  std::function<bool()> watch_turns(Queue& queue, Time began);
+  Task<void> share_limit(Queue&);
+  Task<void> overrun(Queue&);
 
   // settlements.cpp
   Task<Reply> send_settlement(Queue& queue, Lease lease, Settlement how);
   Settlement draw_settlement(const Queue& queue, const Lease& lease);
-  Task<void> settle_many(Queue& queue, std::vector<Job*> jobs, Settlement how);
-  Task<void> ack_all(Queue& queue);
+  Task<void> settle_many(Queue& queue, std::vector<Job*> jobs, Settlement how, int node = -1);
+  Task<void> ack_all(Queue& queue, int node = -1);
   Task<void> ack_late(Queue& queue, Job& job);
   Task<void> settle(Queue& queue);
   Task<void> settle_batch(Queue& queue);
@@ -162,6 +170,7 @@ class Family {
   Task<void> redrive(Queue& queue);
 
   // restores.cpp
+  void check_salvage_for_child();
   Task<void> salvage(Queue& queue);
   Task<void> restore(Queue& queue, Job& job, std::string line);
 
@@ -197,7 +206,7 @@ class Family {
   std::set<std::string> choices_;
   std::map<const Operation*, std::uint32_t> weights_;  // of the operations that it has
   std::optional<Phase> finished_;
-  bool drains_ = false, has_competed_ = false;
+  bool drains_ = false, has_competed_ = false, has_shared_limit_ = false;
   int backups_ = 0;
 
   std::deque<Queue> queues_;
@@ -209,7 +218,7 @@ class Family {
   };
   std::map<const Queue*, Audit> audits_;
   const Queue* current_ = nullptr;  // that the running operation acts on
-  Time child_due_{0};
+  Time child_due_{0}, linked_at_{0};
 
   std::size_t last_number_;
   std::size_t large_bytes_left_ = 3U << 20U, reminders_left_ = 20;

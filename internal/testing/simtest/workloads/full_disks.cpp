@@ -22,8 +22,28 @@ Task<void> Family::work_on_full_disks() {
     if (!queue.settings().ordered || !cluster_.a_full_node_is_down)
       co_await finish_committed(queue);
   }
+  check_room_for_freeing();
   if (!cluster_.a_full_node_is_down) co_await await_freeing(top());
   cluster_.judge.reach.hit("seen: work on full disks");
+}
+
+// If messages from a WAL or a parent took the last 2 %, no straggler could be copied any more.
+void Family::check_room_for_freeing() {
+  cluster_.observe();
+  Time since{0};
+  for (const int node : cluster_.joined())
+    since = std::max(since, cluster_.member(node).scarce_since);
+  for (Queue& queue : queues_) {
+    for (const Job* job : queue.all()) {
+      const bool waited_in_parent =
+          queue.settings().child_delay > 0s && job->due_is_delay && job->content.delay == 0s;
+      const Time earliest_commit = waited_in_parent ? job->due.from : job->born - 1s;
+      if (job->place && earliest_commit - 1s > since && !job->content.was_resent &&
+          !job->is_salvaged && queue.source() == nullptr)
+        return queue.fail(kLimitsHold, cat("message ", job->content.number,
+                                           " has taken the room that freeing needs"));
+    }
+  }
 }
 
 Task<void> Family::finish_committed(Queue& queue) {

@@ -162,6 +162,9 @@ Task<bool> Family::send(std::vector<Content> contents, bool through_sqs) {
   for (const Content& content : contents) {
     if (reply.unsure) top().maybe_accepted(content);
   }
+  // The mirror would also repeat the accepted messages that the node has yet to dispatch.
+  if (reply.text.find("are kept free; a mirror may still deliver") != std::string::npos)
+    top().fail(kStoredOnce, "a mirror has got what a nearly full node refuses: " + reply.text);
   const bool is_full = reply.status == 429 || reply.text.find("Throttled") != std::string::npos;
   const bool is_healthy = reply.span.from - kDeliveryTime > cluster_.healthy_since() &&
                           cluster_.member(reply.via).in_rotation &&

@@ -5,6 +5,7 @@
 #include "internal/offline/salvage/copy_reader.h"
 #include "internal/offline/salvage/identity.h"
 #include "internal/offline/salvage/ndjson.h"
+#include "internal/offline/salvage/selection.h"
 #include "internal/testing/simtest/faults/disks.h"
 #include "internal/testing/simtest/workloads/family.h"
 
@@ -33,9 +34,51 @@ std::optional<salvage::Record> find_record(const Cluster& cluster,
 
 }  // namespace
 
+// A salvage of unfinished work must include the acked messages that a child has yet to get.
+void Family::check_salvage_for_child() {
+  // The replicas need a moment to store the cursor of a new child.
+  if (child_ == nullptr || top().child() != child_ || now() < linked_at_ + 2s ||
+      cluster_.judge.has_failure_in({0s, now()}))
+    return;
+  std::set<std::size_t> awaited;
+  for (const Job* job : child_->open()) {
+    if (child_->settings().child_delay > 0s && job->due_is_delay && job->due.from > now() + 1s &&
+        job->content.delay == 0s && !job->place && !job->is_salvaged)
+      awaited.insert(job->content.number);
+  }
+  std::vector<Job*> jobs = top().all();
+  std::erase_if(jobs, [&](const Job* job) {
+    return job->ending != Ending::acked || !job->place || !awaited.contains(job->content.number);
+  });
+  if (jobs.empty()) return;
+  Job& job = *jobs.front();
+  const std::string name =
+      cat("/topics/", top().name(), '/',
+          partition_directory_name(PartitionId(static_cast<std::uint32_t>(job.place->partition))));
+  for (const int node : cluster_.joined()) {
+    const auto image = image_of(cluster_.machine(node).disk());
+    for (const std::string& disk : cluster_.disks()) {
+      const auto selects = [&](bool unacked) {
+        auto source = salvage::describe_source(*image, disk + name);
+        if (!source) return false;
+        salvage::Selection selection(*image, std::move(source).value(), {.unacked = unacked});
+        while (const auto record = selection.next()) {
+          if (std::cmp_equal(record->number, job.place->offset)) return true;
+        }
+        return false;
+      };
+      if (!selects(false)) continue;
+      if (!selects(true))
+        return top().broken(kNotLost, job, "a salvage omits it, but a child lacks it");
+      cluster_.judge.reach.hit("seen: a salvage for a child");
+    }
+  }
+}
+
 // Does what `narad fsck salvage --produce` does with some finished messages. Whatever a topic has
 // held, it must take back, unless it is a delay child.
 Task<void> Family::salvage(Queue& queue) {
+  check_salvage_for_child();
   if (queue.source() != nullptr || queue.settings().child_delay > Time(0) ||
       (&queue == top_ && has("child")))
     co_return;

@@ -51,7 +51,7 @@ Task<void> Family::settle(Queue& queue) {
 }
 
 // A handle that the batch does not settle is repeated alone.
-Task<void> Family::settle_many(Queue& queue, std::vector<Job*> jobs, Settlement how) {
+Task<void> Family::settle_many(Queue& queue, std::vector<Job*> jobs, Settlement how, int node) {
   jobs.resize(std::min<std::size_t>(jobs.size(), 1000));
   std::vector<std::string> handles;
   for (const Job* job : jobs) {
@@ -60,7 +60,7 @@ Task<void> Family::settle_many(Queue& queue, std::vector<Job*> jobs, Settlement 
   Reply batch;
   const Members body{{"mode", json::quote(how.mode)}, {"handles", to_json(handles)}};
   if (!handles.empty())
-    batch = co_await client_.insist({"POST", path(queue) + "/ack:batch", to_json(body)});
+    batch = co_await client_.insist({"POST", path(queue) + "/ack:batch", to_json(body), node});
   const std::vector<Json> results = batch.body["results"].items();
   if (results.size() != handles.size())
     co_await client_.give_up("a batch of settlements gets " + batch.text);
@@ -78,10 +78,10 @@ Task<void> Family::settle_many(Queue& queue, std::vector<Job*> jobs, Settlement 
   }
 }
 
-Task<void> Family::ack_all(Queue& queue) {
+Task<void> Family::ack_all(Queue& queue, int node) {
   std::vector<Job*> jobs = queue.open();
   std::erase_if(jobs, [](const Job* job) { return !job->lease; });
-  co_await settle_many(queue, std::move(jobs), {"ack"});
+  co_await settle_many(queue, std::move(jobs), {"ack"}, node);
 }
 
 Task<void> Family::settle_batch(Queue& queue) {

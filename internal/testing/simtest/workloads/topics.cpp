@@ -161,6 +161,7 @@ Task<void> Family::create_child() {
     link["replica"] = "true";
   }
   child_ = co_await create(name_ + "-child", std::move(link));
+  linked_at_ = now();
   top().attached(*child_, from_earliest);
 }
 
@@ -188,6 +189,7 @@ Task<void> Family::relink(Queue&) {
   }
   co_await await_topic(*child_);
   child_->changed(settings_of(reported_[child_]));
+  linked_at_ = now();
   if (attaches) top().attached(*child_, false);
   if (!attaches) top().detached();
 }

@@ -16,14 +16,35 @@ void Family::add_jobs(std::vector<Content>& contents, std::int64_t count, const 
   }
 }
 
+bool Family::suits_turns(Queue& queue) {
+  const Settings& topic = queue.settings();
+  return topic.fair && !topic.paused && !topic.fanout_only && topic.retention >= kLong &&
+         topic.key_rate_max == 0 && topic.backlog_max == 0 && topic.bytes_max == 0 &&
+         queue.open().size() <= 100;
+}
+
+Task<void> Family::finish_all(Queue& queue) {
+  for (int round = 0; round < 100; ++round) {
+    co_await ack_all(queue);
+    if (!co_await receive(queue, {0s, kLong, 200})) break;
+  }
+  co_await ack_all(queue);
+}
+
+// Below level 14, each owner applies the rule to its own partitions alone.
+std::function<bool()> Family::watch_turns(Queue& queue, Time began) {
+  return [this, &queue, began, doubts = queue.doubts()] {
+    return !cluster_.judge.carries && !cluster_.judge.has_incident_in({began - 10s, now()}) &&
+           cluster_.has_owners_since(queue.name()) < began && queue.doubts() == doubts;
+  };
+}
+
 // A small tenant has a failed job, whose lease nobody ends. It competes with floods, and so do
 // worse priorities.
 Task<void> Family::compete(Queue&) {
   Queue& queue = top();
   const Settings topic = queue.settings();
-  if (!topic.fair || topic.paused || topic.fanout_only || topic.retention < kLong ||
-      topic.key_in_flight_max > 0 || topic.key_rate_max > 0 || topic.in_flight_max < 100 ||
-      topic.backlog_max > 0 || topic.bytes_max > 0 || queue.open().size() > 100 ||
+  if (!suits_turns(queue) || topic.key_in_flight_max > 0 || topic.in_flight_max < 100 ||
       std::exchange(has_competed_, true))
     co_return;
   const Time began = now();
@@ -50,12 +71,7 @@ Task<void> Family::compete(Queue&) {
   co_await client_.wait(500ms);
   co_await come_to_rest(queue);
 
-  const std::uint64_t doubts = queue.doubts();
-  // Below level 14, each owner applies the rule to its own partitions alone.
-  const auto is_judged = [&] {
-    return !cluster_.judge.carries && !cluster_.judge.has_incident_in({began - 10s, now()}) &&
-           cluster_.has_owners_since(queue.name()) < began && queue.doubts() == doubts;
-  };
+  const auto is_judged = watch_turns(queue, began);
   for (std::size_t left = first_of_flood - first; left > 0;) {
     const Received received = co_await request_messages(queue, poll);
     co_await take(queue, received);
@@ -73,10 +89,68 @@ Task<void> Family::compete(Queue&) {
     co_await settle_many(queue, std::move(done), {"ack"});
   }
   if (is_judged()) cluster_.judge.reach.hit("seen: turns within their bounds");
-  for (int round = 0; round < 2; ++round) {
-    (void)co_await receive(queue, {0s, kLong, 200});
-    co_await ack_all(queue);
+  co_await finish_all(queue);
+}
+
+// A key may run one job at a time. Its urgent jobs must not wait for the normal ones of other keys,
+// and its own normal job must not starve behind them. One fast worker takes batches.
+Task<void> Family::share_limit(Queue&) {
+  constexpr int kRounds = 24;
+  Queue& queue = top();
+  if (!suits_turns(queue) || queue.settings().key_in_flight_max != 1 ||
+      queue.settings().in_flight_max < 100 || std::exchange(has_shared_limit_, true))
+    co_return;
+  const Time began = now();
+  co_await finish_all(queue);
+  const std::string key = cat("limited", last_number_);
+  std::vector<Content> contents;
+  add_jobs(contents, 1, key, 3);
+  add_jobs(contents, kRounds, key, 1);
+  for (int other = 0; other < 4; ++other) add_jobs(contents, kRounds, cat("other", other), 3);
+  if (!co_await send(std::move(contents), false)) co_return;
+  co_await client_.wait(500ms);
+  co_await come_to_rest(queue);
+
+  const auto is_judged = watch_turns(queue, began);
+  const Poll poll{1s, kLong, 10, one_of(cluster_.joined())};
+  int urgent = 0, normal = 0;
+  for (int round = 0; round < kRounds; ++round) {
+    (void)co_await receive(queue, poll);
+    for (const Job* job : queue.open()) {
+      if (job->lease && job->content.key == key) ++(job->content.priority == 1 ? urgent : normal);
+    }
+    co_await ack_all(queue, poll.node);
   }
+  if (is_judged()) {
+    if (urgent < kRounds - 3)
+      queue.fail(kProgress, cat("an urgent key is in only ", urgent, " of ", kRounds, " batches"));
+    if (normal == 0)
+      queue.fail(kProgress, cat("a key's normal job has waited for ", urgent, " urgent ones"));
+    cluster_.judge.reach.hit("seen: priorities within a key's limit");
+  }
+  co_await finish_all(queue);
+}
+
+// One key's workers miss the ends of their leases, others take its next jobs, and then the first
+// ones extend late.
+Task<void> Family::overrun(Queue&) {
+  Queue& queue = top();
+  const std::int64_t most = queue.settings().in_flight_max;
+  if (!suits_turns(queue) || most > 10) co_return;
+  co_await finish_all(queue);
+  std::vector<Content> contents;
+  add_jobs(contents, 2 * most, "slow", 3);
+  if (!co_await send(std::move(contents), false)) co_return;
+  co_await come_to_rest(queue);
+  (void)co_await receive(queue, {1s, 1s, most});
+  co_await client_.wait(1100ms);
+  (void)co_await receive(queue, {0s, kLong, most});
+  for (Job* job : queue.open()) {
+    if (!job->lease) continue;
+    const Settlement how{"extend", kLong, true};
+    queue.settled(*job, how, co_await send_settlement(queue, *job->lease, how));
+  }
+  co_await finish_all(queue);
 }
 
 }  // namespace narad::simtest::swarm

@@ -218,6 +218,13 @@ bool Cluster::has_uncommitted(int node, const TopicPartition& id) const {
   return open && open->log->view()->hwm > open->log->hwm();
 }
 
+bool Cluster::is_copying() const {
+  return std::ranges::any_of(joined(), [this](int node) {
+    return is_ready(node) &&
+           machine(node).component<Process>().node.partitions().copy_gate().has_guards();
+  });
+}
+
 bool Cluster::is_in_sync() const {
   bool all = true;
   each_log(newest_.get(), [&](const LogName&, const Topic&, const Assignment& row) {
@@ -232,6 +239,9 @@ void Cluster::observe() {
     member(node).short_since =
         is_short ? std::min(member(node).short_since, sim.now()) : Time::max();
     if (!is_short) member(node).accepted_while_short = 0;
+    const bool is_scarce = machine(node).disk().used_bytes() > kDiskBytes / 1000 * 982;
+    member(node).scarce_since =
+        is_scarce ? std::min(member(node).scarce_since, sim.now()) : Time::max();
     if (!machine(node).up() || !machine(node).component<Process>().runs) continue;
     metastore::ViewPtr view = machine(node).component<Process>().node.broker().view();
     if (!newest_ || view->applied > newest_->applied) newest_ = std::move(view);

@@ -29,6 +29,7 @@ class Cluster {
     bool in_rotation = false;         // a load balancer would send requests to it
     bool leaves = false;
     Time short_since = Time::max();        // its disk has had less than 4 % free
+    Time scarce_since = Time::max();       // and less than freeing needs
     std::size_t accepted_while_short = 0;  // bytes
   };
 
@@ -69,6 +70,8 @@ class Cluster {
   bool has_applied(int node, RaftIndex index) const;
   // Whether its replica ends with records that wait for their commit.
   bool has_uncommitted(int node, const TopicPartition& id) const;
+  // Whether some node is copying a message to a child, to a dead-letter topic or by a redrive.
+  bool is_copying() const;
   bool is_stopping(int node) const;
   // Whether every replica is in sync, apart from those that a move is adding.
   bool is_in_sync() const;
