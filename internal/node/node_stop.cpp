@@ -24,8 +24,8 @@ Task<void> Node::Impl::stop() {
   const Nanos patience = replication::planned_patience(config.replication.failover_after);
   if (mirrors) co_await mirrors->leave(Deadline::after(env, patience));
   if (partitions) co_await partitions->copy_gate().close_all();
-  // Another stopping node may still have the last two waits before it.
-  if (notice != nullptr) co_await notice->send(2 * patience);
+  // Another stopping node may still have all three of those waits before it.
+  if (notice != nullptr) co_await notice->send(broker::Drain::kProxyGrace + 2 * patience);
   if (replicas) co_await replicas->hand_over_all();
   if (broker) broker->end_waits();  // long polls would delay the stop for their whole wait
   if (plane) co_await plane->transfer_leadership();

@@ -214,7 +214,9 @@ void Worker::accept(client::Received message, Nanos asked_at, const HeldSet& hel
 bool Worker::stops_after(const Error& error) {
   if (!is_refusal(error)) return false;
   const Nanos now = env_.clock.mono();
-  if (!refused_since_) refused_since_ = now;
+  // A refusal from before a long outage says nothing about this one.
+  constexpr Nanos kRefusalKept = std::chrono::minutes(1);
+  if (now - std::exchange(refused_at_, now) > kRefusalKept || !refused_since_) refused_since_ = now;
   if (has_consumed_ && now - *refused_since_ < kRefusalsMax) return false;
   if (!stop_at_ && busy_places() > 0) log_(cat("stopping, because of ", error.text()));
   if (!failure_) failure_ = error;
@@ -225,7 +227,7 @@ bool Worker::stops_after(const Error& error) {
 Task<Result<void>> Worker::outlast(Error error) {
   if (stops_after(error)) co_return error;
   const Nanos now = env_.clock.mono();
-  if (options_.until_empty && held_.empty() &&
+  if (options_.until_empty && busy_places() == 0 &&
       end_.observe(std::nullopt, now) == QueueEnd::Verdict::unknown)
     co_return error.with_context("cannot tell whether the queue is empty");
   if (trouble_.empty()) note_trouble(cat(error.text(), "; trying again"));

@@ -88,6 +88,7 @@ class Worker {
   // The first refusal of any call since a consume, a renewal or a settlement was last served.
   // Reading the topic does not reset it, because that may be allowed while consuming is not.
   std::optional<Nanos> refused_since_;
+  Nanos refused_at_{0};  // the last time
   std::string trouble_, limits_reached_;
   QueueEnd end_;
   Event changed_;

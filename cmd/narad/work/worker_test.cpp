@@ -351,6 +351,28 @@ TEST_F(SimulatedWorker, RefusalsBetweenConnectionErrors_StopIt) {
   EXPECT_EQ(ended.error().code(), Errc::unauthenticated);
 }
 
+TEST_F(SimulatedWorker, TwoBriefRefusalsAroundALongOutage_DoNotStopIt) {
+  options.until_empty = false;
+  const auto refuse_with = [&](Errc code) {
+    return [this, code] { queue.refusal = Error(code, "no"); };
+  };
+  at = {{10s, refuse_with(Errc::unauthenticated)},
+        {12s, refuse_with(Errc::unavailable)},
+        {200s, refuse_with(Errc::unauthenticated)},
+        {202s, [&] { queue.refusal.reset(); }}};
+  stop_after(220s);
+  EXPECT_TRUE(run());
+}
+
+TEST_F(SimulatedWorker, OutageWhileAnAckIsOverdue_EndsTheWaitForAnEmptyQueue) {
+  queue.jobs = {{.takes = 2s}};
+  at.emplace(1s, [&] { queue.refusal = Error(Errc::unavailable, "the owner is down"); });
+  stop_after(10min);
+  const Result<void> ended = run();
+  ASSERT_FALSE(ended);
+  EXPECT_THAT(ended.error().text(), ::testing::HasSubstr("cannot tell whether the queue is empty"));
+}
+
 TEST_F(SimulatedWorker, OutdatedNode_IsLeft) {
   queue.jobs.resize(1);
   queue.is_outdated = true;

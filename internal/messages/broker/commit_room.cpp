@@ -1,5 +1,6 @@
 #include "internal/messages/broker/commit_room.h"
 
+#include "internal/core/model/messages/attributes.h"
 #include "pkg/base/text.h"
 #include "pkg/env/blocking.h"
 
@@ -16,10 +17,20 @@ struct Volume {
   DiskSpace space;
 };
 
+// Their sender halves a batch that is refused.
+bool are_dead_letters(const CommitBatch& batch) {
+  if (batch.origin != OriginId(0) || batch.records.empty()) return false;
+  const std::string& encoded = batch.records.front().message->attributes;
+  return !encoded.empty() && !is_returned(encoded) && !decode_attributes(encoded).origins.empty();
+}
+
 }  // namespace
 
 CommitRoom::Claim::Claim(CommitRoom& room, const CommitBatch& batch)
-    : room_(room), claimed_(room.claimed_), is_single_(batch.records.size() == 1) {
+    : room_(room),
+      claimed_(room.claimed_),
+      is_single_(batch.records.size() == 1),
+      can_shrink_(are_dead_letters(batch)) {
   for (const CommitRecord& record : batch.records) bytes_ += record.message->bytes();
 }
 
@@ -53,15 +64,17 @@ Task<Result<void>> CommitRoom::Claim::measure(std::string directory) {
       std::pair(volume.value().space.total, volume.value().space.available);
   const std::uint64_t kept = kept_for_freeing(total);
   const std::uint64_t spare = available - std::min(available, kept + *claimed_);
-  // Freeing begins at kept_free_bytes(), so no margin may reach that far.
-  const std::uint64_t margin =
-      is_single_ ? 0 : std::min((kConcurrentBatches - 1) * bytes_, kept_free_bytes(total) - kept);
-  room_.gauges_[volume.value().id].note(spare - std::min(spare, bytes_ + margin),
-                                        room_.env_.clock.mono());
-  if (spare < bytes_ + margin) {
+  // Producers can fill the disk down to kept_free_bytes(). A batch that keeps its size must still
+  // pass then, because its source cannot be freed before that.
+  const std::uint64_t needed =
+      std::min(is_single_ ? bytes_ : kConcurrentBatches * bytes_,
+               can_shrink_ ? UINT64_MAX : (kept_free_bytes(total) - kept) / 2);
+  room_.gauges_[volume.value().id].note(spare - std::min(spare, needed), room_.env_.clock.mono());
+  if (spare < needed) {
     co_return Error(Errc::unavailable,
                     cat("the disk of ", directory, " is nearly full: ", format_bytes(available),
-                        " are left, and freeing needs ", format_bytes(kept)));
+                        " are left, and this commit needs ", format_bytes(needed), " besides the ",
+                        format_bytes(kept), " that are kept for freeing"));
   }
   count();
   co_return ok();

@@ -36,7 +36,7 @@ class CommitRoom {
 
     CommitRoom& room_;
     const std::shared_ptr<std::uint64_t> claimed_;
-    const bool is_single_;
+    const bool is_single_, can_shrink_;
     std::uint64_t bytes_ = 0, counted_ = 0;
   };
 

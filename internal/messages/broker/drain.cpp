@@ -83,8 +83,6 @@ Result<Drain::Admitted> Drain::admit() {
 }
 
 std::string Drain::answer_proxy() {
-  // The generated HAProxy configuration needs 1.25 s to take a node out.
-  constexpr Nanos kProxyGrace = std::chrono::seconds(3);
   std::string why = why_leaving();
   if (why.empty()) promised_until_ = env_.clock.mono() + kProxyGrace;
   return why;

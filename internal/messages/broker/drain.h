@@ -24,6 +24,9 @@ namespace narad::broker {
 
 class Drain {
  public:
+  // The generated HAProxy configuration needs 1.25 s to take a node out.
+  static constexpr Nanos kProxyGrace = std::chrono::seconds(3);
+
   // Counts an admitted produce request until it completes. Movable; event loop only.
   class [[nodiscard]] Admitted {
    public:

@@ -391,5 +391,21 @@ TEST_F(Stragglers, ChildThatDoesNotFit_LeavesTheRoomThatFreeingNeeds) {
   wait_until([&] { return progress(child).backlog == 40; });
 }
 
+TEST_F(Stragglers, ProducersHaveFilledTheDisk_ALargeBatchStillReachesTheChild) {
+  begin_freeing(1, 3'600'000);
+  padding = 50'000;
+  for (int i = 0; i < 25; ++i) produce(1);
+  c.sim.run_for(1min);
+  sim::SimFs& disk = c.machine(1).disk();
+  ASSERT_TRUE(replace_file(disk, "/other", Bytes(40U << 20U)));
+  disk.faults.capacity_bytes = disk.used_bytes() / 95 * 100;
+  const Topic child = c.on(1, c.broker(1).create_topic(topic_spec("child", 1))).value();
+  metastore::LinkSpec from_earliest = link();
+  from_earliest.from = metastore::CopyFrom::earliest;
+  ASSERT_TRUE(c.on(1, c.broker(1).attach_child(child.name, child.incarnation, from_earliest)));
+  c.sim.run_for(30s);
+  EXPECT_GT(progress(child).backlog, 0U);
+}
+
 }  // namespace
 }  // namespace narad::node
