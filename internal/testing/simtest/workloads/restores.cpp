@@ -11,6 +11,8 @@
 
 namespace narad::simtest::swarm {
 
+using namespace std::chrono_literals;
+
 namespace {
 
 // Returns the record from any copy of its partition, unless all have freed or tiered it.
