@@ -221,6 +221,7 @@ struct Peers::State {
   ConnectionPtr take_idle(Pool& pool);
   void keep(Pool& pool, ConnectionPtr connection);
   std::size_t drop_stale();
+  void drop_unused(const std::string& node);
   void note_failure(Pool& pool, const Endpoint& at, std::string why);
   void note_success(Pool& pool, const Endpoint& at);
 
@@ -309,6 +310,18 @@ std::size_t Peers::State::drop_stale() {
     if (pool->channel) ++left;
   }
   return left;
+}
+
+// Closes the connections to `node` that carry no call. After a power cut they still look open, and
+// the next call on each would end with an unknown outcome. Probes and the pulse lane keep theirs,
+// because it is their job to notice a loss.
+void Peers::State::drop_unused(const std::string& node) {
+  for (auto& [key, pool] : pools) {
+    if (pool->node != node || pool->lane == Lane::probe || pool->lane == Lane::pulse) continue;
+    pool->idle.clear();
+    if (pool->channel && pool->channel->calls() == 0)
+      std::exchange(pool->channel, nullptr)->retire();
+  }
 }
 
 Task<void> Peers::State::sweep(std::shared_ptr<State> s) {
@@ -432,16 +445,16 @@ Task<void> Peers::State::open_channel(std::shared_ptr<State> s, std::shared_ptr<
   const auto answer_bytes_max = s->lane_options(pool->lane).answer_bytes_max;
   pool->channel = std::make_shared<Channel>(s->env, std::move(stream), answer_bytes_max);
   pool->channel_self = connection->self;
-  if (pool->lane == Lane::pulse && s->on_exit) {
-    // Weak pointers, because the state owns the pool and the pool owns the channel.
-    pool->channel->on_loss([weak = std::weak_ptr(s), node = pool->node] {
-      const auto state = weak.lock();
-      if (!state || state->stopping) return;
-      const auto lane = state->pool_of(node, Lane::pulse);
-      if (!lane->channel) return;  // this node closed it for being idle
-      state->tasks.spawn("peer reconnect", reopen_channel(state, lane));
-    });
-  }
+  // Weak pointers, because the state owns the pool and the pool owns the channel.
+  pool->channel->on_loss([weak = std::weak_ptr(s), weak_pool = std::weak_ptr(pool)] {
+    const auto state = weak.lock();
+    const auto lost = weak_pool.lock();
+    if (!state || !lost || state->stopping) return;
+    if (!lost->channel) return;  // this node closed it for being idle
+    state->drop_unused(lost->node);
+    if (lost->lane == Lane::pulse && state->on_exit)
+      state->tasks.spawn("peer reconnect", reopen_channel(state, lost));
+  });
   Channel::start(pool->channel, s->tasks);
   s->changed.notify_all();
 }

@@ -193,6 +193,19 @@ TEST(QuickLane, PeerThatDies_LeavesItsCallsUnknownAndIsCalledAnew) {
   c.stop_all();
 }
 
+TEST(QuickLane, PowerCutThatOneLaneNotices_FailsNoCallOnTheOthers) {
+  TestCluster c(2);
+  c.boot_all();
+  for (const Lane lane : {Lane::pulse, Lane::quick, Lane::data}) ASSERT_TRUE(c.echo(0, 1, lane));
+  c.machine(1).kill(sim::Machine::Kill::power_cut);
+  c.boot(1);
+  c.sim.run_for(seconds(1));
+  EXPECT_EQ(c.echo(0, 1, Lane::pulse).error().code(), Errc::unknown_outcome);
+  EXPECT_TRUE(c.echo(0, 1, Lane::quick));
+  EXPECT_TRUE(c.echo(0, 1, Lane::data));
+  c.stop_all();
+}
+
 TEST(QuickLane, Idle_IsClosedByTheCaller) {
   TestCluster c(2);
   c.boot_all();

@@ -294,15 +294,7 @@ TEST_F(FairTopic, LeaseLimitAndTurns_OutlastEveryChangeOfTheOwner) {
   publish(300, "f");
   ASSERT_EQ(keys_of(take(parent)), "ff");
   c.sim.run_for(2s);
-  int changes = 0;
   through_every_change([&] {
-    // The second change is a power cut, after which a consume may find that its connection is dead.
-    if (++changes == 2) {
-      const auto first = consume_once(c, 1, parent);
-      EXPECT_TRUE(first
-                      ? first.value().empty()
-                      : first.error().text().ends_with("closed the connection without an answer"));
-    }
     publish(1, "q");
     EXPECT_EQ(work(parent, 5), "q");
     EXPECT_EQ(keys_of(take(parent)), "");
