@@ -8,6 +8,7 @@
 
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/consumers_for_test.h"
+#include "cmd/narad/e2e/manual_page_for_test.h"
 #include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/test_certificates.h"
@@ -259,6 +260,28 @@ TEST_F(TieredNode, Minio_ServesUploadedMessagesAndRefusesAWrongKey) {
   settings["AWS_ACCESS_KEY_ID"] = s3.access_key_id;
   settings["AWS_SECRET_ACCESS_KEY"] = "wrong";
   EXPECT_THAT(check_failure(), HasSubstr("SignatureDoesNotMatch"));
+}
+
+TEST(TieringPage, CommandsWithADirectoryStore_PrintWhatThePageShows) {
+  // `sudo` acts on the files of the test's node.
+  const std::string setup = R"sh(
+mkdir -p /tmp/narad-tour/{store,etc/narad} && cd /tmp/narad-tour
+echo '{"tiering": {"store": "/tmp/narad-tour/store"}}' >etc/narad/narad.json
+sudo() { shift 2; "${@/#\/etc/$PWD/etc}"; }
+NARAD_TIERING_STORE=$PWD/store NARAD_TIERING_ROLL_AFTER=1s NARAD_TIMING_TIERING_CHECK=100ms \
+  narad server start --dev --port 7942 --data-dir node >node.log 2>&1 &
+until api /readyz 2>/dev/null; do sleep 0.1; done
+narad topic add orders
+)sh";
+  const std::string upload = R"sh(
+narad pub clicks hello
+until api /v1/topics/clicks | grep -q '"remote_segments":1'; do sleep 0.1; done
+)sh";
+  const std::string page = "docs/operate/tiering.md";
+  const Ran ran =
+      run_with_own_ports(cat(setup, commands_of(page, {"Set up the store", "Tier a topic"}), upload,
+                             commands_of(page, {"Watch it"})));
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
 }
 
 TEST(TieredCluster, DeadOwnerIsDecommissioned_ItsUploadedMessagesAreKept) {
