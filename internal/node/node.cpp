@@ -173,10 +173,11 @@ Task<Result<void>> Node::Impl::open_data() {
   NARAD_CO_TRY(data, co_await blocking(env, "data directory", std::move(open)));
   for (const datadir::Disk& disk : data->disks()) {
     if (!disk.missing.empty()) {
-      // Operator: A directory in `storage.data_dirs` is unreadable or belongs to another node, or a
-      // disk is in none of them. Meanwhile no empty directory becomes a new disk. Unless
-      // `disk taken back` follows, do what `why` says: usually mount the disk and restart. If it is
-      // lost, [give it up](operate/recovery.md#a-disk-or-a-machine-is-lost) by the id in `why`.
+      // Operator: A directory in `storage.data_dirs` is unreadable or belongs to another node, or
+      // one of this node's disks is in none of those directories. While a disk is missing, the node
+      // does not use an empty directory as a new disk. Unless `disk taken back` follows, do what
+      // `why` says: usually mount the disk and restart. If it is lost, [give it
+      // up](operate/recovery.md#a-disk-or-a-machine-is-lost) by the id in `why`.
       NARAD_LOG_ERROR(env.log, "disk missing; requests for its partitions fail with 503",
                       {"path", disk.path}, {"why", disk.missing});
     }

@@ -32,8 +32,8 @@ groups:
         annotations:
           summary: "The {{ $labels.loop }} gauges of {{ $labels.instance }} are not being updated."
           description: >-
-            For backlog, space and inventory, a disk hangs or a directory is unreadable. If all loops are named, the
-            node's clock is behind that of Prometheus.
+            If the loop is backlog, space or inventory, a disk hangs or a directory is unreadable. If all loops are
+            named, the node's clock is behind that of Prometheus.
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradmetricsstale
       - alert: NaradServerErrors
         expr: |
@@ -45,8 +45,8 @@ groups:
         annotations:
           summary: "More than 5% of the API requests to {{ $labels.instance }} fail."
           description: >-
-            The route and status labels of narad_http_requests_total show which. For 503, read /readyz and run `narad
-            cluster members`. For 500, search the log for `request failed`.
+            The route and status labels of narad_http_requests_total show which requests fail. For 503, read /readyz and
+            run `narad cluster members`. For 500, search the log for `request failed`.
           # See: [Readiness reasons](operate/troubleshooting.md#readiness-reasons)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradservererrors
       - alert: NaradEventLoopStalled
@@ -84,8 +84,8 @@ groups:
         annotations:
           summary: "{{ $value }} messages of {{ $labels.topic }} are ready, and no consumer polls it."
           description: >-
-            Start the consumers, and check their logins and grants: a refused request is not a poll. Topics with leased
-            messages, paused topics, dead-letter topics, parents and replica topics are left out.
+            Start the consumers, and check their logins and grants: a refused request is not a poll. The alert ignores
+            topics with leased messages, paused topics, dead-letter topics, parents and replica topics.
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradnoconsumers
       - alert: NaradMessagesExpiringSoon
         expr: max by (job, topic) (narad_retention_used_ratio) > 0.8
@@ -150,8 +150,8 @@ groups:
           summary: "Messages of {{ $labels.topic }} went to its dead-letter topic."
           description: >-
             They used up their deliveries, or were rejected. `narad topic info TOPIC` names the dead-letter topic, and
-            `narad topic causes` counts them. Fix the cause, and redrive or purge them before they expire. The alert
-            ends ten minutes after the last one, even if they remain.
+            `narad topic causes` counts its messages by cause. Fix the cause, and redrive or purge the messages before
+            they expire. The alert ends ten minutes after the last new dead letter, even if the messages remain.
           # See: [Sending messages back](retries.md#sending-messages-back)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradnewdeadletters
       - alert: NaradDeadLettersBlocked
@@ -188,8 +188,9 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is near its limit on deduplication ids."
           description: >-
-            The ids use over 80 % of their memory, or copies to children over 80 % of their half. At the limit,
-            produces get 503, or copies wait. Shorten deduplication_window_ms, or raise storage.ordering_memory_bytes.
+            The ids use over 80 % of their memory. Copies to child topics may use only half of that memory, so the alert
+            also fires at 80 % of that half. At the limit, produces get 503, or copies wait. Shorten
+            deduplication_window_ms, or raise storage.ordering_memory_bytes.
           # See: [Limits of order and deduplication](ordering.md#limits)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naraddeduplicationidsfilling
       - alert: NaradIngressWalFailed
@@ -321,8 +322,8 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has topic directories without a topic.incarnation file."
           description: >-
-            The file was lost, or another program created the directory. Find out which before a restart, which
-            quarantines the directory, or reports it as damaged if the node owns messages in it.
+            The file was lost, or another program created the directory. Find out which before you restart the node. A
+            restart quarantines the directory, or reports it as damaged if the node owns messages in it.
           # See: [Disks and directories](log-messages.md#disks-and-directories)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradorphandirectories
       - alert: NaradClockUntrusted
@@ -447,8 +448,8 @@ groups:
         annotations:
           summary: "Partitions of {{ $labels.instance }} have fewer replicas in sync than their replication factor."
           description: >-
-            Start the node that `narad cluster members` shows as out of sync. It is catching up if
-            narad_replication_catch_up_bytes_total rises; stop no other node meanwhile. Raising a replication factor
+            Start the node that `narad cluster members` shows as out of sync. That node is catching up if
+            narad_replication_catch_up_bytes_total rises. Stop no other node meanwhile. Raising a replication factor
             also fires this alert until the moves end; `narad cluster moves` shows their progress.
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradpartitionsunderreplicated
       - alert: NaradCommitsWait
@@ -522,8 +523,8 @@ groups:
         annotations:
           summary: "Node {{ $labels.node }} has been unable to leave for an hour."
           description: >-
-            The drain needs an operator, or no move copies data; a slow drain does not count. `narad cluster members`
-            shows what it waits for.
+            Either the drain needs an operator's help, or no move is copying data. A drain that is only slow does not
+            fire this alert. `narad cluster members` shows what the drain waits for.
           # See: [Remove a node](operate/nodes.md#remove-a-node)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naraddecommissionblocked
 
@@ -539,8 +540,9 @@ groups:
         annotations:
           summary: "{{ $labels.child }} is {{ $value }} records behind {{ $labels.parent }}."
           description: >-
-            Only the parent has them. Search its owner's log for `fan-out is stalled`. If narad_fanout_batch_records or
-            narad_fanout_batch_bytes stays at its limit, raise fanout.max_batch_records or fanout.max_batch_bytes.
+            Only the parent has those records. Search the log of the parent's owner for `fan-out is stalled`. If
+            narad_fanout_batch_records or narad_fanout_batch_bytes stays at its limit, raise fanout.max_batch_records or
+            fanout.max_batch_bytes.
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradfanoutbehind
       - alert: NaradDelayedMessagesLate
         expr: max by (job, parent, child) (narad_fanout_due_lag_seconds) > 30

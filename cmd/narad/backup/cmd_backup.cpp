@@ -127,12 +127,12 @@ CommandSpec backup_command() {
       .summary = "Save the topics, the users and all unsettled messages while clients work",
       .details =
           "After exit status 0, the file has every message that was confirmed before the start and "
-          "is still unsettled. A job that moves between topics meanwhile is in it too, perhaps "
-          "twice. It needs an admin, and feature level 14.\n\n"
+          "is still unsettled. A job that moves between topics during the backup is in the file "
+          "too, perhaps twice. The command needs an admin, and feature level 14.\n\n"
           "FILE must not exist. It gets its name only when it is complete and has been read back, "
           "and only its owner can read it. With - as FILE, the backup goes to standard output and "
-          "the summary to standard error; check the exit status, for example with set -o "
-          "pipefail.\n\n"
+          "the summary to standard error. In that case, check the exit status, for example with "
+          "set -o pipefail.\n\n"
           "If something cannot be read, the command names it, writes no file, and exits with 1. "
           "narad cluster restore reads the file.",
       .flags = {{"topic", 0, list, "", "PATTERN",
@@ -142,7 +142,8 @@ CommandSpec backup_command() {
                  "include password hashes and the seeds of access keys; needs root"},
                 {"partial", 0, boolean, "false", "",
                  "keep an incomplete backup, marked as such; the exit status is still 1"},
-                {"max-rate", 0, text, "", "RATE", "write the file no faster, such as 5MB/s"},
+                {"max-rate", 0, text, "", "RATE",
+                 "maximum rate at which the file is written, such as 5MB/s"},
                 kBackupRetryFor,
                 kOutput},
       .connects = true,

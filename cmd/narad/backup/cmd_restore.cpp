@@ -276,20 +276,20 @@ CommandSpec restore_command() {
       .summary = "Create the topics and users of a backup, and send its messages",
       .details =
           "FILE comes from narad cluster backup. The cluster may be another one, of any size. Jobs "
-          "that have finished since the backup run again. It needs an admin, or root to create "
-          "admins, and feature level "
-          "14.\n\n"
+          "that have finished since the backup run again. The command needs an admin, and feature "
+          "level 14. Only the root user can restore admins.\n\n"
           "The command verifies the whole file and shows its plan. If standard input and output "
-          "are terminals, it then asks. It creates the missing users and topics, and resumes the "
-          "new topics once they have all their messages. It changes no existing definition.\n\n"
-          "After an interruption, the same command continues, and sends at most one batch of "
-          "5,000 messages twice.\n\n"
+          "are terminals, it then asks for confirmation. It creates the missing users and topics, "
+          "and resumes the new topics once they have all their messages. It changes no existing "
+          "definition.\n\n"
+          "After an interruption, run the same command again. It continues where it stopped, and "
+          "sends at most one batch of 5,000 messages twice.\n\n"
           "With --check, the exit status is 1 if the file is damaged or the backup is incomplete.",
       .flags = {{"topic", 0, list, "", "PATTERN",
                  "only these topics, by name or as PREFIX*, with their children and dead-letter "
                  "topics, and without users; may be repeated"},
                 {"append", 0, boolean, "false", "",
-                 "add the messages to the named topics that exist"},
+                 "add the messages to the topics that --topic names, even if they already exist"},
                 {"paused", 0, boolean, "false", "", "leave the new topics paused"},
                 {"replication-factor", 0, integer, "0", "N",
                  "give the new topics this many copies; 0: as in the backup", 0,

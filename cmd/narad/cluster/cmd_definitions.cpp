@@ -119,10 +119,9 @@ CommandSpec import_command() {
           .details =
               "FILE is the output of narad cluster export, or - for standard input. It may have "
               "comments and trailing commas, and up to 64 MiB.\n\n"
-              "The import creates and changes topics and users. It deletes nothing, and leaves "
-              "every setting that the file does not name. "
-              "The whole file is checked first, so a file that is refused changes nothing. It is "
-              "safe to repeat.\n\n"
+              "The import creates and changes topics and users. It deletes nothing, and changes no "
+              "setting that the file does not name. The whole file is checked first, so a file "
+              "that is refused changes nothing. It is safe to repeat.\n\n"
               "If a shorter retention deletes unsettled messages, a warning on standard error "
               "counts them. If standard input and output are terminals, the command asks first.",
           .flags = {{"dry-run", 0, FlagKind::boolean, "false", "",

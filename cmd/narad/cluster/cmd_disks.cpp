@@ -307,7 +307,7 @@ CommandSpec drain_command() {
           "- 0: the drain has started or was already in progress. With --wait, the disk is "
           "drained.\n"
           "- 1: the drain was refused, or with --dry-run would be refused or would not finish, for "
-          "example for lack of space. With --wait, also if it was "
+          "example for lack of space. With --wait, the status is also 1 if the drain was "
           "cancelled, the disk has become unavailable, or only quarantined copies remain.\n"
           "- 3: the result is unknown.\n"
           "- 130: --wait was interrupted. The drain continues.",

@@ -198,7 +198,7 @@ int cluster_adopt(const Arguments& a, Terminal& t) { return run_session(a, t, ad
 CommandSpec store_group() {
   using enum FlagKind;
   CommandSpec group = {.name = "store",
-                       .summary = "Decide about the object store of tiered topics",
+                       .summary = "Resolve problems with the object store of tiered topics",
                        .details = "narad cluster doctor says when one of these commands is needed.",
                        .exit_style = ExitCodeStyle::operators};
   group.children = {
@@ -227,8 +227,8 @@ CommandSpec store_group() {
        .operands_min = 2,
        .operands_max = 2,
        .summary = "Stop keeping the other history of a partition",
-       .details =
-           "Salvage its messages first. Its objects are then deleted when their offsets expire.",
+       .details = "Salvage the messages of that history first. After this command, its objects are "
+                  "deleted when their offsets expire.",
        .flags = {kYes, kOutput},
        .run = store_release}};
   for (CommandSpec& command : group.children) {
@@ -240,22 +240,22 @@ CommandSpec store_group() {
 
 CommandSpec adopt_store_command() {
   using enum FlagKind;
-  return {.name = "adopt-store",
-          .summary = "Take over the tiered topics of a lost cluster",
-          .details =
-              "Lists the topics in the object store. With --yes, it creates them with their "
-              "settings and schemas, at their "
-              "offsets, and copies nothing. It refuses while another cluster writes to the store. "
-              "It is safe to repeat.\n\n"
-              "Messages after COMPLETE UNTIL may be missing, and all after NEWEST are. The exit "
-              "status is 1 if a topic is refused.",
-          .flags = {{"yes", 'y', boolean, "false", "", "take the topics over"},
-                    {"store-id", 0, text, "", "ID",
-                     "the cluster to take over, if the store has several"},
-                    kOutput},
-          .connects = true,
-          .exit_style = ExitCodeStyle::operators,
-          .run = cluster_adopt};
+  return {
+      .name = "adopt-store",
+      .summary = "Take over the tiered topics of a lost cluster",
+      .details =
+          "Lists the topics in the object store. With --yes, it creates them with their "
+          "settings and schemas, at their offsets, and copies nothing. It refuses while another "
+          "cluster writes to the store. It is safe to repeat.\n\n"
+          "Messages from after the time in the column COMPLETE UNTIL may be missing. All messages "
+          "from after the time in NEWEST are missing. The exit status is 1 if a topic is refused.",
+      .flags = {{"yes", 'y', boolean, "false", "", "take the topics over"},
+                {"store-id", 0, text, "", "ID",
+                 "the cluster to take over, if the store has several"},
+                kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_adopt};
 }
 
 }  // namespace narad::cli

@@ -88,9 +88,10 @@ CommandSpec verify_replicas_command() {
           .operands_max = 1,
           .summary = "Compare the replicas of partitions",
           .details =
-              "Each in-sync replica of every replicated partition, or of those of TOPIC, reads its "
-              "committed records from disk, and their digests are compared. The cluster keeps "
-              "serving. A replica that is out of sync or is being added is skipped.\n\n"
+              "The command checks every replicated partition, or only those of TOPIC. Each in-sync "
+              "replica reads its committed records from disk, and the digests of the replicas are "
+              "compared. The cluster keeps serving. A replica that is out of sync or is being "
+              "added is skipped.\n\n"
               "The command prints each difference with its remedy. A node that finds damage "
               "starts to restore it from another replica.\n\n"
               "Exit status:\n\n"

@@ -217,7 +217,7 @@ CommandSpec bench_command() {
                  "after producing, consume and ack all messages in the topic"},
                 {"batch", 0, integer, "1", "N", "messages per request", 1, client::kConsumeMax},
                 {"keys", 0, integer, "0", "N",
-                 "give the messages this many different keys; an ordered topic needs some", 0,
+                 "give the messages this many different keys; an ordered topic needs keys", 0,
                  kCountMax},
                 {"duration", 0, duration, "0", "DURATION",
                  "stop producing after this time, or at --count if you also give that; requests "

@@ -133,18 +133,18 @@ CommandSpec pub_command() {
       .details =
           "Sends MESSAGE, or the contents of --file. If MESSAGE is "
           "omitted or is \"-\", all of standard input is sent as one message.\n\n"
-          "When the command prints \"accepted\", the message is synced to disk, on two nodes "
-          "if the topic has three copies. For a single message, that line also has the message's "
-          "id.\n\n"
+          "When the command prints \"accepted\", the message has been synced to disk. If the topic "
+          "has three copies, it is on two nodes. For a single message, that line also has the "
+          "message's id.\n\n"
           "  narad pub orders --key customer-42 '{\"order\":1}'\n"
           "  narad pub reminders --delay 10m --header tenant=acme 'call back'\n"
           "  narad pub reminders --deliver-at \"$(date -Is -d tomorrow)\" 'renew'\n\n"
           "A message may have 64 headers, with 32 KiB of names and values in all. The headers and "
           "the schedule apply to every message that the command sends. A message must be due "
           "before the topic's retention deletes it.\n\n"
-          "If the topic has a deduplication window, a request whose outcome is unknown is repeated "
-          "for 20 seconds, and each message is stored once. With --deduplication-id, the whole "
-          "command is safe to repeat within the window.\n\n"
+          "If the topic has a deduplication window, the command repeats a request whose outcome is "
+          "unknown for 20 seconds. The topic still stores each message once. With "
+          "--deduplication-id, the whole command is safe to repeat within the window.\n\n"
           "With --lines, each line of a file or of standard input is one message, and MESSAGE "
           "is the name of the file. Lines end with LF or CRLF and hold at most 1 MiB. Empty "
           "lines and a UTF-8 byte order mark are skipped. Lines are sent in batches, as soon as "
@@ -154,8 +154,8 @@ CommandSpec pub_command() {
           "  tail -f app.log | narad pub logs --lines",
       .flags =
           {{"key", 'k', text, "", "KEY",
-            "message key; messages with the same key go to the same partition and keep "
-            "their order, which an ordinary topic gives up while that partition is unavailable"},
+            "message key; messages with the same key go to the same partition and keep their "
+            "order, except in an ordinary topic while that partition is unavailable"},
            {"partition", 0, integer, "-1", "N", "produce to this partition", kNone, kPartitionMax},
            {"header", 'H', list, "", "NAME=VALUE", "add a text header; may be repeated"},
            {"binary-header", 0, list, "", "NAME=BASE64", "add a binary header; may be repeated"},

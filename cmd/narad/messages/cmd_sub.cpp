@@ -501,14 +501,14 @@ int replay(const Arguments& a, Terminal& t) { return run_session(a, t, run_repla
 constexpr FlagSpec kRaw = {
     "raw",   0,  FlagKind::boolean,
     "false", "", "print only the payloads; text that is not JSON is printed as a JSON string"};
-constexpr FlagSpec kMessageOutput = {"output",
-                                     'o',
-                                     FlagKind::choice,
-                                     "text",
-                                     "text|json|jsonl",
-                                     "output format; json and jsonl print each message as a line "
-                                     "of JSON with the fields of the HTTP API, "
-                                     "and compacts a JSON payload of several lines"};
+constexpr FlagSpec kMessageOutput = {
+    "output",
+    'o',
+    FlagKind::choice,
+    "text",
+    "text|json|jsonl",
+    "output format; json and jsonl print each message as a line of JSON with the fields of the "
+    "HTTP API, and compact a JSON payload of several lines"};
 
 }  // namespace
 
@@ -525,16 +525,18 @@ CommandSpec sub_command() {
           "shows the partition, offset, key, time and payload. A key that is not UTF-8 is shown in "
           "hex and marked (binary). With -o jsonl, a line also has the id, the headers and the "
           "origin of a dead letter.\n\n"
-          "A message that cannot be written, or that is still in a pipe when its reader exits, is "
-          "given back, and the command exits 1. The command waits up to 5 seconds for the reader "
-          "to take a message. It then acks without waiting until the reader has caught up.\n\n"
+          "If the command cannot write a message, it gives the message back and exits 1. It does "
+          "the same if it writes to a pipe whose reader exits without taking the message. It waits "
+          "up to 5 seconds for that reader to take a message. If the reader is slower, the command "
+          "acks each message as soon as it is written, and starts waiting again once the reader "
+          "has caught up.\n\n"
           "With --until-empty, the command exits 0 once the backlog has had no ready, leased or "
-          "delayed message for half a second. It waits for delays to end, for the leases of "
-          "other consumers, whose messages may come back, and for the resume of a paused topic "
-          "that has such messages. It exits 1 if it is interrupted, or if "
-          "nothing else is left and a partition stays unavailable, or refuses commits, for 30 "
-          "seconds. The backlog does "
-          "not count messages that still wait in an ingress WAL or in a fan-out parent.\n\n"
+          "delayed message for half a second. It therefore waits for delays to end, and for the "
+          "leases of other consumers, whose messages may come back. If a paused topic has "
+          "messages, the command waits until the topic is resumed. It exits 1 if it is "
+          "interrupted. It also exits 1 if no other work is left, and a partition stays "
+          "unavailable or refuses commits for 30 seconds. The backlog does not count messages that "
+          "still wait in an ingress WAL or in a fan-out parent.\n\n"
           "With --peek, the command prints new messages as they arrive without leasing or acking "
           "them, so consumers are not affected. It fails if the owner of a partition is down.",
       .flags = {{"peek", 0, boolean, "false", "", "print messages without consuming them"},
@@ -567,8 +569,8 @@ CommandSpec replay_command() {
       .details =
           "Reads stored messages by offset, whether or not they were acked. Consumers are not "
           "affected. Offsets that have expired, were freed or cannot be read are skipped, and "
-          "counted. Freeing can leave unsettled messages before the oldest segment; narad topic "
-          "peek lists their offsets.\n\n"
+          "counted. In a topic that frees finished work, an unsettled message can have an offset "
+          "before the oldest segment. narad topic peek lists such offsets.\n\n"
           "  narad replay orders --partition 0 --from 100 --to 200",
       .flags = {{"partition", 0, integer, "-1", "N", "partition to read (required)", kNone,
                  kPartitionMax},

@@ -442,8 +442,8 @@ CommandSpec moves_abort_command() {
       .operands_max = 2,
       .summary = "Abort one or more moves",
       .details =
-          "The partition stays on its current owner. A move of replicas loses those that it has "
-          "added.\n\n"
+          "The partition stays on its current owner. If the move has added replicas, they are "
+          "removed again.\n\n"
           "Do not abort a move whose source is dead or has lost its disk, because the destination "
           "may hold the only copy. Any other move is safe to abort at any stage. If the source is "
           "dead, the command warns. If its input and output are both terminals, it then asks for "
@@ -576,12 +576,13 @@ CommandSpec throttle_command() {
           "- clear: remove the setting, so that each node uses its configured "
           "moves.max_bytes_per_second again.\n\n"
           "You can omit the words show and set.\n\n"
-          "RATE limits, per second, the total that each node receives for moves and, "
-          "separately, the total that it sends. It overrides moves.max_bytes_per_second on "
-          "every node and takes effect at once, also for moves in progress.\n\n"
-          "Without a throttle, a move runs at full speed. That of a partition with one copy "
-          "slows down while commits on its source or destination take longer than "
-          "moves.commit_latency_target, unless there is a rate or off.\n\n"
+          "RATE limits the bytes per second that each node receives for all moves together. The "
+          "same limit applies separately to what the node sends. It overrides "
+          "moves.max_bytes_per_second on every node and takes effect at once, also for moves in "
+          "progress.\n\n"
+          "Without a throttle, a move runs at full speed. However, the move of a partition with "
+          "one copy slows down while commits on its source or destination take longer than "
+          "moves.commit_latency_target. Setting a rate, or off, disables that slowdown.\n\n"
           "If the limit already had that value, the command reports that and exits 0.",
       .flags = {kOutput},
       .connects = true,

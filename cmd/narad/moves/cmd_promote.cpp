@@ -115,7 +115,7 @@ CommandSpec moves_promote_command() {
       .operands = "TOPIC PARTITION",
       .operands_min = 2,
       .operands_max = 2,
-      .summary = "Make the incomplete copy of a move from a dead source the partition",
+      .summary = "Finish a move from a dead source with its incomplete copy",
       .details =
           "Use this command when the source of a move is permanently lost and the destination's "
           "copy is incomplete or damaged. A complete copy is promoted automatically. If the source "

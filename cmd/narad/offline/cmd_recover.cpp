@@ -78,9 +78,8 @@ CommandSpec recover_group() {
           "will be lost, and asks before it changes anything. If several nodes survived, compare "
           "that output, and recover only the one with the highest term and index.\n\n"
           "The other machines must stay off or be wiped. The cluster gets a new id. A former "
-          "member "
-          "that reaches it exits with status 77 and deletes nothing, and can rejoin with its "
-          "messages once its metastore directory is moved away.\n\n"
+          "member that reaches the cluster exits with status 77, and deletes nothing. That member "
+          "can rejoin with its messages once its metastore directory is moved away.\n\n"
           "The earlier node.json and metastore are kept in DATA_DIR/before-recovery. If the "
           "command "
           "is interrupted, run it again. It exits 1 if it is refused, is not confirmed or fails.",

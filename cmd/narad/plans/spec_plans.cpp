@@ -39,13 +39,13 @@ CommandSpec plan_generate_command() {
       .name = "generate",
       .summary = "Print a plan that spreads partitions evenly",
       .details =
-          "Spreads the partitions of the selected topics, and of their replica topics, over "
-          "the nodes that can receive partitions. It changes nothing. By count, the plan has as "
-          "few moves as possible, and among such plans it spreads each topic most evenly, and then "
-          "the bytes. It does not put two copies of a partition on one node while another "
-          "node can take one.\n\n"
-          "The replicas of a replicated topic are spread over zones first, then evened out, and "
-          "then their owners.\n\n"
+          "Spreads the partitions of the selected topics, and of their replica topics, over the "
+          "nodes that can receive partitions. It changes nothing. With --by count, the plan has as "
+          "few moves as possible. Among such plans, the command prefers the one that spreads each "
+          "topic most evenly, and then the one that spreads the bytes most evenly. It does not put "
+          "two copies of a partition on one node while another node can take one.\n\n"
+          "For a replicated topic, the plan first spreads the replicas over zones. It then evens "
+          "out the replicas among the nodes, and finally the owners.\n\n"
           "With only --drain, the plan moves the partitions of those nodes and no others.\n\n"
           "A pinned partition stays, unless it is on a node that --to or --drain excludes, or "
           "you give --move-pinned. Nodes can be named by their Kafka broker ids.\n\n"

@@ -436,7 +436,7 @@ CommandSpec server_group() {
        .summary = "Start a broker in the foreground",
        .details = "With --dev, the broker listens only on 127.0.0.1, needs no login, and stores "
                   "its data in ~/.narad/data unless you give --data-dir. Give it the --defaults of "
-                  "your cluster, so that both answer alike.\n\n"
+                  "your cluster, so that it behaves like the cluster.\n\n"
                   "  narad server start --dev --defaults latest\n\n"
                   "Without --dev, it uses the same defaults and NARAD_* environment variables as "
                   "narad serve.",

@@ -314,13 +314,12 @@ CommandSpec cluster_init_command() {
               "- cluster-port=PORT: the port for other nodes. The default is the one after PORT.\n"
               "- sqs-port=PORT: the port for SQS. The default is the one after the cluster port.\n"
               "- name=HOST: a further name or address for its certificate. It can be repeated.\n\n"
-              "No file is ever replaced. A later run with the same --out, and with --add, "
-              "--remove, --renew, --rotate-secret, --finish-rotation, --sqs, --defaults, --set or "
-              "--unset, "
-              "writes a complete set to a new directory in it: update-1, update-2 and so on. The "
-              "link current names the newest. "
-              "A later run keeps the passwords and contexts that you have saved. The CA's key is "
-              "in no bundle.",
+              "No file is ever replaced. To change the cluster, run the command again with the "
+              "same --out, and with --add, --remove, --renew, --rotate-secret, --finish-rotation, "
+              "--sqs, --defaults, --set or --unset. Each such run writes a complete set of files "
+              "to a new subdirectory: update-1, update-2 and so on. The link named current points "
+              "to the newest set. A later run keeps the passwords and contexts that you have "
+              "saved. The CA's key is in no bundle.",
           .flags = {{"out", 0, text, "", "DIR", "directory of the cluster's files (required)"},
                     {"node", 0, list, "", "ID=HOST",
                      "a node; give at least three, or with --add the new ones"},

@@ -346,10 +346,10 @@ CommandSpec config_install_command() {
           "a reload or a restart. A file without peers, such as the package's, is replaced, and "
           "saved as "
           "narad.json.old-N.\n\n"
-          "Nothing is changed if the bundle belongs to another cluster or node, if it is older "
-          "than the installed one or does not accept the node's current cluster secret, or if the "
-          "data directory belongs to a node that has run alone. With --force, the files that such "
-          "a bundle replaces are saved as NAME.old-N.",
+          "The command refuses a bundle that belongs to another cluster or node, is older than the "
+          "installed one, or does not accept the node's current cluster secret. It also refuses if "
+          "the data directory belongs to a node that has run alone. --force installs the bundle "
+          "anyway, and saves the replaced files as NAME.old-N.",
       .flags =
           {{"root", 0, text, "", "DIR",
             "put etc/narad, var/lib/narad and var/log/narad under this directory"},

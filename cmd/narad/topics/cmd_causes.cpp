@@ -100,7 +100,8 @@ CommandSpec topic_causes_command() {
           .details =
               "A cause is a source, a reason, and the text that a consumer gave with its reject or "
               "its last nack. Texts that differ only in numbers, ids, addresses, paths or quoted "
-              "values count as one, and show * for those. Error codes stay apart.\n\n"
+              "values count as one cause, and the parts that differ are shown as *. Texts with "
+              "different error codes count as different causes.\n\n"
               "  narad topic causes orders-dlq\n"
               "  narad topic peek orders-dlq --cause $cause\n"
               "  narad topic redrive orders-dlq --cause $cause\n"

@@ -91,10 +91,10 @@ CommandSpec topic_keys_command() {
           .operands_max = 1,
           .summary = "List the keys of a fair topic that have the most messages",
           .details =
-              "WAITING counts the messages that are ready, including those that the limits in "
-              "HELD BY hold back. DELAYED counts those that wait for a delay, a backoff or the "
-              "dead-letter topic. The messages without a key have one line for each partition. "
-              "It needs a consume grant.\n\n"
+              "WAITING counts the messages that are ready, including those that a limit holds "
+              "back. HELD BY names those limits. DELAYED counts those that wait for a delay, a "
+              "backoff or the dead-letter topic. The messages without a key have one line for each "
+              "partition. The command needs a consume grant.\n\n"
               "The exit status is 1 if a partition does not report. The keys of the others are "
               "still listed.",
           .flags = {{"limit", 0, integer, "20", "N", "list at most N keys", 1, kListedKeysMax},

@@ -230,33 +230,33 @@ int topic_purge(const Arguments& a, Terminal& t) { return run_session(a, t, purg
 
 CommandSpec topic_peek_command() {
   using enum FlagKind;
-  return {.name = "peek",
-          .operands = "NAME",
-          .operands_min = 1,
-          .operands_max = 1,
-          .summary = "List the unacked messages of a topic without leasing them",
-          .details =
-              "Lists the messages by partition and offset, each with its state, deliveries, id and "
-              "headers. A dead letter also shows where it came from and why. On a terminal and in "
-              "JSON, "
-              "so do the holder of a lease and the reason of the last nack. Consumers are not "
-              "affected.\n\n"
-              "  narad topic peek orders-dlq --source orders --reason timeout\n"
-              "  narad topic peek orders --state delayed --limit 0 -o jsonl\n\n"
-              "A delayed message waits for the end of its delay or of a backoff. An exhausted one "
-              "waits for the dead-letter topic. In an ordered topic, a ready one may be behind its "
-              "key: it waits for another message with that key.\n\n"
-              "The exit status is 1 if a partition cannot be read. The others are still listed.",
-          .flags = with_filter_flags(
-              {{"partition", 0, integer, "0", "N", "list only this partition (default: all)", 0,
-                kPartitionMax},
-               {"state", 0, choice, "", "ready|leased|delayed|exhausted",
-                "list only the messages in this state"},
-               {"limit", 0, integer, "100", "N", "list at most N messages (0 = all)"},
-               {"output", 'o', choice, "text", "text|json|jsonl",
-                "output format; json prints one document, and jsonl one message on each line"}}),
-          .connects = true,
-          .run = topic_peek};
+  return {
+      .name = "peek",
+      .operands = "NAME",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "List the unacked messages of a topic without leasing them",
+      .details =
+          "Lists the messages by partition and offset, each with its state, deliveries, id and "
+          "headers. A dead letter also shows where it came from and why. On a terminal and in "
+          "JSON, the list also shows who holds a lease, and the reason for the last nack. "
+          "Consumers are not affected.\n\n"
+          "  narad topic peek orders-dlq --source orders --reason timeout\n"
+          "  narad topic peek orders --state delayed --limit 0 -o jsonl\n\n"
+          "A delayed message waits for the end of its delay or of a backoff. An exhausted message "
+          "waits to be moved to the dead-letter topic. In an ordered topic, a ready message is "
+          "shown as behind its key if it waits for another message with that key.\n\n"
+          "The exit status is 1 if a partition cannot be read. The others are still listed.",
+      .flags = with_filter_flags(
+          {{"partition", 0, integer, "0", "N", "list only this partition (default: all)", 0,
+            kPartitionMax},
+           {"state", 0, choice, "", "ready|leased|delayed|exhausted",
+            "list only the messages in this state"},
+           {"limit", 0, integer, "100", "N", "list at most N messages (0 = all)"},
+           {"output", 'o', choice, "text", "text|json|jsonl",
+            "output format; json prints one document, and jsonl one message on each line"}}),
+      .connects = true,
+      .run = topic_peek};
 }
 
 CommandSpec topic_purge_command() {
@@ -299,8 +299,9 @@ CommandSpec topic_discard_command() {
               "no consumer gets them. Give at least one of --key, --source, --reason, --contains "
               "and --cause. The command shows the count and asks first.\n\n"
               "  narad topic discard orders-dlq --reason 'no such customer'\n\n"
-              "It needs the rights of a purge, and feature level 14. If a node is down, it settles "
-              "what it can reach, names the rest, and exits 1. It is safe to repeat.",
+              "The command needs the same rights as a purge, and feature level 14. If a node is "
+              "down, the command settles what it can reach, names the rest, and exits 1. It is "
+              "safe to repeat.",
           .flags =
               with_filter_flags({{"partition", 0, integer, "0", "N",
                                   "only this partition (default: all)", 0, kPartitionMax},

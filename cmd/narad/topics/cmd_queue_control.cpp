@@ -155,9 +155,9 @@ CommandSpec topic_message_command() {
           .details =
               "Prints the message as narad topic peek does. ID is the UUID that narad pub "
               "and narad topic peek print.\n\n"
-              "The exit status is 1 if the message is unknown, settled or expired (http "
-              "404), or if the search is incomplete (http 503). A search ends after 10 "
-              "seconds; --partition and --offset make it unnecessary.",
+              "The exit status is 1 if the message is unknown, settled or expired (http 404), or "
+              "if the search is incomplete (http 503). The search ends after 10 seconds. To avoid "
+              "it, give --partition and --offset.",
           .flags = {kMessagePartition, kMessageOffset, kTextOutput},
           .connects = true,
           .run = in_a_session<show_one_message>};
@@ -174,8 +174,8 @@ CommandSpec topic_delete_message_command() {
           "Settles the message, whatever its state, so that no further consumer gets "
           "it. A consumer that holds its lease is not stopped. Fan-out children keep their "
           "copies. It cannot be undone: a topic with --keep-acked may free the message at once.\n\n"
-          "All of the topic's messages with that id are deleted. If one is found where "
-          "--partition and --offset say, the others are not searched for.\n\n"
+          "All of the topic's messages with that id are deleted. However, if the command finds one "
+          "at the given --partition and --offset, it does not search for others.\n\n"
           "The exit status is 1 if the message is unknown, settled or expired (http "
           "404), or if the result is not certain (http 503).",
       .flags = {kMessagePartition, kMessageOffset, kTextOutput},
@@ -185,32 +185,33 @@ CommandSpec topic_delete_message_command() {
 
 CommandSpec topic_reschedule_command() {
   using enum FlagKind;
-  return {.name = "reschedule",
-          .operands = "TOPIC ID",
-          .operands_min = 2,
-          .operands_max = 2,
-          .summary = "Change when the message with an id is due",
-          .details =
-              "Give either --delay or --deliver-at. The message must be delayed or ready, "
-              "and must be due before the topic's retention deletes it. It keeps its "
-              "delivery count.\n\n"
-              "With --force, it may also be leased. The lease ends without counting as a "
-              "delivery. Its consumer is not stopped, so the job may run twice.\n\n"
-              "  narad topic reschedule jobs $id --delay 0\n"
-              "  narad topic reschedule jobs $id --deliver-at \"$(date -Is -d tomorrow)\"\n\n"
-              "The exit status is 1 if the message is unknown, settled or expired (http "
-              "404), if it is exhausted, or leased without --force (http 409), or if the "
-              "result is not certain (http 503).",
-          .flags = {{"delay", 0, duration, "0", "DURATION",
-                     "make the message due after this time, up to 365d (0 = now)"},
-                    {"deliver-at", 0, text, "", "TIME",
-                     "make the message due at this time, in RFC 3339 with Z or an offset"},
-                    {"force", 0, boolean, "false", "", "end the lease of a leased message"},
-                    kMessagePartition,
-                    kMessageOffset,
-                    kTextOutput},
-          .connects = true,
-          .run = in_a_session<reschedule_one_message>};
+  return {
+      .name = "reschedule",
+      .operands = "TOPIC ID",
+      .operands_min = 2,
+      .operands_max = 2,
+      .summary = "Change when the message with an id is due",
+      .details =
+          "Give either --delay or --deliver-at. The message must be delayed or ready, "
+          "and must be due before the topic's retention deletes it. It keeps its "
+          "delivery count.\n\n"
+          "With --force, the command also reschedules a leased message. The lease then ends, and "
+          "does not count as a delivery. Its consumer is not stopped, so the job may run twice.\n\n"
+          "  narad topic reschedule jobs $id --delay 0\n"
+          "  narad topic reschedule jobs $id --deliver-at \"$(date -Is -d tomorrow)\"\n\n"
+          "The exit status is 1 if the message is unknown, settled or expired (http "
+          "404), if it is exhausted, or leased without --force (http 409), or if the "
+          "result is not certain (http 503).",
+      .flags = {{"delay", 0, duration, "0", "DURATION",
+                 "make the message due after this time, up to 365d (0 = now)"},
+                {"deliver-at", 0, text, "", "TIME",
+                 "make the message due at this time, in RFC 3339 with Z or an offset"},
+                {"force", 0, boolean, "false", "", "end the lease of a leased message"},
+                kMessagePartition,
+                kMessageOffset,
+                kTextOutput},
+      .connects = true,
+      .run = in_a_session<reschedule_one_message>};
 }
 
 CommandSpec topic_pause_command() {

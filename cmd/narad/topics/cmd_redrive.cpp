@@ -306,10 +306,10 @@ CommandSpec topic_redrive_command() {
           "The command follows the redrive to its end. It stops following if it is interrupted, if "
           "the redrive reports a problem and makes no progress for 30 seconds, or if the server "
           "fails for a minute. The redrive then continues in the cluster.\n\n"
-          "The exit status is 0 if all messages that were asked for were moved, and 1 otherwise, "
-          "also if no message has an --id. "
-          "With --detach, --cancel, or --status without --wait, it is 0 if the request succeeded. "
-          "With --dry-run, it is 0 if the count is complete.",
+          "The exit status is 0 if all messages that were asked for were moved, and 1 otherwise. "
+          "It is also 1 if an id that you give with --id matches no message. With --detach, "
+          "--cancel, or --status without --wait, it is 0 if the request succeeded. With --dry-run, "
+          "it is 0 if the count is complete.",
       .flags = with_filter_flags(
           {{"to", 0, text, "", "TOPIC",
             "topic that receives the messages (default: the source of each)"},

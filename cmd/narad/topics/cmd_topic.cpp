@@ -434,7 +434,7 @@ CommandSpec topic_add_command() {
           "With --jobs, the topic is a job queue, which deletes no unfinished job. The command "
           "creates the dead-letter topic NAME-dead first, and then NAME with 10 deliveries and a "
           "backoff of 1s that triples up to 1h. Both get a retention of forever, and free finished "
-          "work after 1h. Other flags override these choices; --retention, --keep-acked, "
+          "work after 1h. Other flags override these choices. --retention, --keep-acked, "
           "--replication-factor and --min-in-sync apply to both topics. An existing dead-letter "
           "topic keeps its settings. After an interruption, repeat the command.\n\n"
           "  narad topic add mail --jobs\n\n"
@@ -443,7 +443,8 @@ CommandSpec topic_add_command() {
           "With --deduplication-window or --ordered, the partition count is fixed.\n\n"
           "  narad topic add payments --ordered --partitions 12\n\n"
           "With --local-retention, the topic is tiered: older messages are kept only in the object "
-          "store that the nodes' tiering.store names. --retention stays the total.\n\n"
+          "store that the nodes' tiering.store names. --retention still says how long a message is "
+          "kept in all.\n\n"
           "  narad topic add events --retention 90d --local-retention 1h\n\n"
           "With --parent, the topic is a fan-out child: it gets a copy of every message that the "
           "parent commits from now on. It has the parent's partition count unless you give "
@@ -482,8 +483,8 @@ CommandSpec topic_edit_command() {
           "Changes only the settings that you give, and prints the topic. Give at "
           "least one. Warnings go to standard error.\n\n"
           "A shorter retention deletes messages, settled or not. A warning says how many unsettled "
-          "ones expire. If any do, and standard input and output are terminals, the command asks "
-          "first.\n\n"
+          "messages would expire. If there are any, and standard input and output are terminals, "
+          "the command asks for confirmation.\n\n"
           "--local-retention off stops the uploads of a tiered topic. The messages in the object "
           "store stay readable until they expire.\n\n"
           "After --replication-factor, the cluster adds or removes replicas in the background; "
@@ -511,9 +512,9 @@ CommandSpec topic_ls_command() {
   return {.name = "ls",
           .summary = "List topics",
           .details =
-              "In a terminal, the list also shows the copies and the dead-letter topic, and "
-              "divides the size of one copy of each topic into unfinished "
-              "and finished work. For a script, use --backlog --output json.",
+              "In a terminal, the list also shows the copies and the dead-letter topic. It also "
+              "divides the size of one copy of each topic into unfinished and finished work. For a "
+              "script, use --backlog --output json.",
           .flags =
               {{"backlog", 0, boolean, "false", "",
                 "show how many messages are ready, leased and delayed, the rates and the number of "
@@ -533,10 +534,10 @@ CommandSpec topic_info_command() {
       .operands_max = 1,
       .summary = "Show the settings and partitions of a topic",
       .details =
-          "The settings include the schema version and any retry settings. A partition "
-          "whose owner is down has the status owner_unavailable and zeros for its figures, "
-          "and is also named on standard error. So are a pause, the totals of a backlog, and any "
-          "warnings about the settings.\n\n"
+          "The settings include the schema version and any retry settings. A partition whose owner "
+          "is down has the status owner_unavailable, and its figures are zero. The command names "
+          "such partitions on standard error. It also reports a pause, the totals of a backlog, "
+          "and any warnings about the settings there.\n\n"
           "In a replicated topic, each partition lists its replica_nodes and "
           "in_sync_nodes. Nodes that are out of sync are named on standard error.\n\n"
           "In a tiered topic, size_bytes counts the local segments and remote_bytes those in "
@@ -591,10 +592,9 @@ CommandSpec topic_group() {
        .operands_min = 1,
        .operands_max = 1,
        .summary = "Delete a topic and all its messages",
-       .details =
-           "Before it asks, the command names the topic's children, its parent if it "
-           "is a replica topic, and the topics that send their dead letters to it. The question "
-           "names the server, and counts the unsettled messages.",
+       .details = "Before it asks for confirmation, the command names the topic's children, its "
+                  "parent if it is a replica topic, and the topics that send their dead letters to "
+                  "it. The question names the server, and counts the unsettled messages.",
        .flags = {kYes, kForceAsYes},
        .connects = true,
        .run = topic_rm},

@@ -162,8 +162,8 @@ constexpr TopicSetting kTopicSettings[] = {
      .kind = SettingKind::scope,
      .level = kOrderingFeatureLevel,
      .flag = {"deduplication-scope", "key|topic",
-              "whether a deduplication id counts within its key, or in the whole topic, which "
-              "needs one partition"}},
+              "whether a deduplication id is compared within its key or in the whole topic; with "
+              "topic, there must be only one partition"}},
     {.name = "ordered",
      .field = NARAD_FIELD(t.ordering.ordered),
      .kind = SettingKind::boolean,
@@ -178,9 +178,9 @@ constexpr TopicSetting kTopicSettings[] = {
      .min = kKeepAckedNone,
      .level = kFreeingFeatureLevel,
      .flag = {"keep-acked", "DURATION|forever|retention|off",
-              "how long after its commit a settled message can be replayed, such as 1h or 0; it "
-              "goes earlier if space is short, unless this is forever or off (retention = as long "
-              "as --retention, off = only the retention deletes it)"}},
+              "how long after its commit a settled message can be replayed, such as 1h or 0; a "
+              "node that is short of space frees the message earlier, unless the value is forever "
+              "or off (retention = as long as --retention, off = only the retention deletes it)"}},
     {.name = "max_backlog_messages",
      .field = NARAD_FIELD(t.max_backlog_messages),
      .kind = SettingKind::count,

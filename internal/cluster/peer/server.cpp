@@ -223,12 +223,14 @@ void Server::State::log_refusal(const Handshake& h, const Endpoint& from) {
   const std::uint64_t suppressed = std::exchange(q.suppressed, 0);
   q.until = now + kLogPause;
   if (h.end == Handshake::End::refused_by_them)
-    // Operator: See `reason`, and `a configured peer does not answer`.
+    // Operator: `reason` gives the cause. The entry for `a configured peer does not answer` says
+    // what to correct.
     NARAD_LOG_WARN(env.log, "a node refused this one", {"from", to_string(from)},
                    {"node", h.who ? h.who->node_id : ""}, {"kind", kind}, {"reason", h.why},
                    {"not_logged_before", suppressed});
   else
-    // Operator: See `reason`, and `a configured peer does not answer`.
+    // Operator: `reason` gives the cause. The entry for `a configured peer does not answer` says
+    // what to correct.
     NARAD_LOG_WARN(env.log, "refused a cluster connection", {"from", to_string(from)},
                    {"node", h.who ? h.who->node_id : ""}, {"kind", kind}, {"reason", h.why},
                    {"not_logged_before", suppressed});

@@ -12,10 +12,11 @@ struct Meaning {
 
 constexpr Meaning kMeanings[] = {
     {"defaults",
-     "The release whose defaults apply, such as 0.15.0. Settings that you give still win. From "
-     "0.14.0, http.contract is 3, new topics get a backoff and free finished work after an hour, "
-     "and ambiguous acks and durations without a unit are refused. From 0.15.0, segments stay on "
-     "the disks while their objects go to a storage class that is not known to stay readable."},
+     "The release whose defaults apply, such as 0.15.0. Settings that you give override them. From "
+     "0.14.0, http.contract is 3, and new topics get a backoff and free finished work after an "
+     "hour. The node then also refuses ambiguous acks, and durations without a unit. From 0.15.0, "
+     "segments stay on the disks while their objects go to a storage class that is not known to "
+     "stay readable."},
     {"http.addr",
      "Address of the HTTP API, as host:port. Without a host, the node listens on all interfaces."},
     {"http.read_timeout", "Time limit for receiving one request."},
@@ -33,9 +34,8 @@ constexpr Meaning kMeanings[] = {
      "it."},
     {"http.io_threads",
      "Threads for client sockets, TLS and HTTP parsing, from 0 to 16. With 0, the broker's own "
-     "thread does that work. auto is 0 on one or two cores or with a limit below 256 open files, "
-     "and otherwise half of the cores, at "
-     "most 4."},
+     "thread does that work. auto selects half of the cores, but at most 4. It selects 0 on one or "
+     "two cores, or if the limit on open files is below 256."},
     {"http.max_header_bytes", "Maximum size of a request's line and headers. At least 1024."},
     {"http.max_batch_bytes", "Maximum body size of a batch produce request, from 1 MiB to 1 GiB."},
     {"http.tls_cert_file",
@@ -54,15 +54,16 @@ constexpr Meaning kMeanings[] = {
      "Address of a plain HTTP listener that serves /metrics, /healthz and /readyz without a login. "
      "If it is set, http.addr no longer serves /metrics."},
     {"http.metrics_unauthenticated",
-     "With http.contract 3, whether http.addr serves /metrics without a login. With 2, it always "
-     "does."},
+     "With http.contract 3, whether http.addr serves /metrics without a login. With contract 2, "
+     "/metrics never needs a login."},
     {"http.max_consume_in_flight_per_identity",
      "Limit on the consume requests in progress on this node for each user, or for each client "
-     "address if security is off. A batch counts as its max, and an SQS receive as one. Above the "
-     "limit, requests get 429. 0 "
-     "means no limit. With http.contract 3, the default is 1024."},
+     "address if security is off. A batch request counts as many times as its max parameter says, "
+     "and an SQS receive counts once. Above the limit, requests get 429. 0 means no limit. With "
+     "http.contract 3, the default is 1024."},
     {"http.max_produce_in_flight_per_identity",
-     "The same limit for produce requests. A batch counts as its number of messages."},
+     "Like http.max_consume_in_flight_per_identity, but for produce requests. A batch counts as "
+     "its number of messages."},
     {"sqs.addr",
      "Address of the SQS endpoint, such as :9324. It has the TLS certificate, the timeouts and the "
      "limits of http.addr. If it is empty, there is no such endpoint."},
@@ -80,7 +81,8 @@ constexpr Meaning kMeanings[] = {
      "directory, or to the host name at the first start."},
     {"cluster.zone",
      "The rack or zone of this node: up to 64 letters, digits, '.', '_' or '-'. Replicas and WAL "
-     "mirrors are spread over zones first. A node without one shares a zone with no other."},
+     "mirrors are spread over zones first. A node without a zone counts as being in a zone of its "
+     "own."},
     {"cluster.peers",
      "The nodes to form or join a cluster with, including this one: at least three, or none for a "
      "single node. In the file, a list of objects with id and addr; in the variable, id@host:port "
@@ -129,11 +131,12 @@ constexpr Meaning kMeanings[] = {
     {"ingress.max_backlog_bytes",
      "Maximum size of the ingress WAL, which holds accepted messages until they reach their "
      "partitions. Above it, produce returns 503. At least 64 MiB."},
-    {"topic.default_partitions", "Number of partitions of a topic that is created without one."},
+    {"topic.default_partitions",
+     "Number of partitions of a new topic, unless its creator gives a number."},
     {"topic.max_partitions", "Maximum number of partitions of a topic."},
     {"topic.default_retention_age_ms",
-     "Retention of a topic that is created without one. At least 3600000, or 0 to keep messages "
-     "forever."},
+     "Retention of a new topic, unless its creator gives a retention. At least 3600000, or 0 to "
+     "keep messages forever."},
     {"topic.default_visibility_timeout_ms",
      "Default time that a consumer has to ack a message before it is delivered again. 0 selects "
      "30000."},
@@ -143,9 +146,9 @@ constexpr Meaning kMeanings[] = {
      "Default limit on the acks that one partition holds for messages after its oldest unacked "
      "message."},
     {"topic.default_replication_factor",
-     "Number of copies of each partition of a topic that is created without one. From 1 to 7, and "
-     "1 on a node without peers. A topic is refused while the cluster has fewer members. narad "
-     "cluster init sets it to 3."},
+     "Number of copies of each partition of a new topic, unless its creator gives a number. From 1 "
+     "to 7, and 1 on a node without peers. A new topic is refused while the cluster has fewer "
+     "members than that. narad cluster init sets this to 3."},
     {"replication.failover_after",
      "How long a node may be silent before its replicated partitions get other owners, and before "
      "it is dropped from their in-sync sets. It also paces the probes of links between nodes. From "
@@ -197,9 +200,10 @@ constexpr Meaning kMeanings[] = {
      "Read from the object store, but never write to it or delete from it. Set this on a copy of a "
      "cluster, such as the rehearsal of a restore."},
     {"tiering.ignored_rules",
-     "Ids of the bucket's lifecycle rules, and names of storage classes, that leave objects "
-     "readable although the store says otherwise, or Narad does not know them. Local segments are "
-     "removed despite them."},
+     "Ids of lifecycle rules, and names of storage classes, that you know to leave the bucket's "
+     "objects readable. List a rule that the store wrongly reports as an expiry, or a class that "
+     "Narad does not know. The listed rules and classes do not keep the node from removing local "
+     "segments."},
     {"tiering.cache_bytes",
      "Memory for records that were fetched from the object store. At least 32 MiB."},
     {"tiering.max_uploads", "How many segments this node uploads at a time. From 1 to 16."},
@@ -227,9 +231,10 @@ constexpr Meaning kMeanings[] = {
      "The planner and plans start no further move while this many run in the cluster. The "
      "leader's value applies, so give every node the same one. From 1 to 256."},
     {"moves.commit_latency_target",
-     "A move of a partition with one copy, without a rate limit, slows down while more than 2% of "
-     "this node's commits take longer than this. On a disk that is slow even without moves, three "
-     "times its usual 99th percentile applies instead. From 1ms to 10s."},
+     "A move slows down while more than 2% of this node's commits take longer than this. That "
+     "applies only to a partition with one copy, and only if the move has no rate limit. On a disk "
+     "that is slow even without moves, three times its usual 99th percentile applies instead. From "
+     "1ms to 10s."},
     {"moves.force_promote_after",
      "How long the source of a move must be dead before this node, as the destination, takes "
      "over with its complete copy. Nodes may have different values. From 30s to 24h."},
@@ -253,17 +258,17 @@ constexpr Meaning kMeanings[] = {
     {"security.access_key_secret_file",
      "File that holds the secret from which the secrets of access keys are derived, instead of "
      "NARAD_ACCESS_KEY_SECRET. It must be the same on every node. Without it, anyone who can read "
-     "the metastore's files can compute them."},
+     "the metastore's files can compute the secrets of the access keys."},
     {"security.cluster_tls_cert_file",
      "PEM certificate chain for TLS between nodes. Set all three cluster_tls files or none."},
     {"security.cluster_tls_key_file", "PEM private key for security.cluster_tls_cert_file."},
     {"security.cluster_tls_ca_file", "PEM file of the CA certificates that verify other nodes."},
     {"security.allow_plaintext_raft",
-     "With http.contract 3, lets a cluster start without TLS between nodes. With 2, it always "
-     "may."},
+     "With http.contract 3, lets a cluster start without TLS between nodes. With contract 2, a "
+     "cluster does not need this setting."},
     {"security.allow_insecure_cluster",
-     "With http.contract 3, lets a cluster start with security.enabled=false. With 2, it always "
-     "may."},
+     "With http.contract 3, lets a cluster start with security.enabled=false. With contract 2, a "
+     "cluster does not need this setting."},
     {"audit.file",
      "File that receives one JSON line for each administrative change. SIGHUP reopens it. Empty "
      "disables the audit log."},

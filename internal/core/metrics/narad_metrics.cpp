@@ -57,11 +57,12 @@ std::vector<Family> narad_families() {
   add("narad_fair_memory_limit_bytes", gauge,
       "The limit of narad_fair_memory_bytes, from storage.fair_memory_bytes.");
   add("narad_fair_unscanned_messages", gauge,
-      "Messages of fair topics that take no turns until this node scans their keys. It stays above "
-      "0 without memory, or while tiered messages have no consumer.");
+      "Messages of fair topics that take no turns until this node scans their keys. The value "
+      "stays above 0 while the memory for fair topics is used up, or while tiered messages have no "
+      "consumer.");
   add("narad_ordering_copied_ids_bytes", gauge,
-      "The part of the memory for deduplication ids that copies to children use. They wait once it "
-      "is half of the limit.");
+      "Memory for the deduplication ids of messages that are copied to child topics. Those copies "
+      "wait once this reaches half of the memory limit for ids.");
   add("narad_consume_wait_seconds", histogram,
       "Duration of consume requests, including the long poll, on the node that the client called. "
       "The outcome is hit, no_wait, timeout or cancelled.",
@@ -88,8 +89,8 @@ std::vector<Family> narad_families() {
   add("narad_disk_fault", gauge, "1 for each disk with a fault that keeps new partitions off it.",
       {"path", "fault"});
   add("narad_disk_slow_seconds", gauge,
-      "For how long most syncs on the volume of this directory have taken more than 100 ms, "
-      "although it was not busy.",
+      "How long the volume of this directory has been slow. A volume is slow while most of its "
+      "syncs take more than 100 ms, although it is not busy.",
       {"path"});
   add("narad_disks_missing", gauge,
       "Disks of this node that were missing when it started, or have vanished since.");
@@ -234,7 +235,8 @@ std::vector<Family> narad_families() {
   add("narad_ingress_refused_total", counter, "Records that the ingress WAL refused.");
   add("narad_mirror_bytes", gauge,
       "Size of the files in which this node mirrors the ingress WALs of other nodes.");
-  add("narad_mirror_records", gauge, "Records of other nodes in those files.");
+  add("narad_mirror_records", gauge,
+      "Records of other nodes that this node holds as a mirror of their ingress WALs.");
   add("narad_mirror_refused_total", counter,
       "Writes that this node refused as a mirror, because it is full, draining or cannot write.");
   add("narad_mirror_dispatched_total", counter,
@@ -371,8 +373,8 @@ std::vector<Family> narad_families() {
   add("narad_tiering_fetched_bytes_total", counter,
       "Bytes of segments that were fetched from the object store.");
   add("narad_tiering_cache_bytes", gauge, "Memory that holds or is reserved for fetched records.");
-  add("narad_tiering_requests_total", counter, "Requests to the object store. Retries count once.",
-      {"request"});
+  add("narad_tiering_requests_total", counter,
+      "Requests to the object store. A request and its retries count as one.", {"request"});
   add("narad_tiering_request_errors_total", counter,
       "Requests to the object store that failed after their retries. A missing or damaged object "
       "counts as a failed get.",

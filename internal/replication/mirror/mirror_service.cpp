@@ -144,8 +144,8 @@ Task<void> Service::open_store() {
     const Result<void> opened = co_await store_.open();
     if (opened) break;
     if (!logged) {
-      // Operator: Meanwhile this node is no mirror, cannot dispatch what it has mirrored, and
-      // cannot be decommissioned. Check the disk of `mirror/`.
+      // Operator: Meanwhile this node cannot act as a mirror, cannot dispatch what it has mirrored,
+      // and cannot be decommissioned. Check the disk of `mirror/`.
       NARAD_LOG_ERROR(env_.log, "cannot list the mirrored records; trying again",
                       {"error", opened.error()});
     }

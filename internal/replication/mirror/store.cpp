@@ -231,7 +231,8 @@ Task<void> Store::write_batches(Stream& stream) {
       failure_.reset();
     } else {
       if (!failure_) {
-        // Operator: Producers of replicated topics get 503 if there is none. Check the disk.
+        // Operator: Producers of replicated topics get 503 if no other mirror is available. Check
+        // the disk.
         NARAD_LOG_WARN(env_.log,
                        "cannot store mirrored records; other nodes must use another mirror",
                        {"error", written.error()});
@@ -287,8 +288,8 @@ Task<Result<void>> Store::index(Stream& stream, StoredFilePtr file) {
   };
   NARAD_CO_TRY(Indexed found, co_await blocking(env_, "mirror read", std::move(job)));
   if (found.damaged_bytes != 0) {
-    // Operator: The others are lost only if the accepting node and every other mirror lost them
-    // too. Unless there was a power cut, check the disk.
+    // Operator: The damaged records are lost only if the accepting node and every other mirror lost
+    // them too. Unless there was a power cut, check the disk.
     NARAD_LOG_WARN(env_.log, "a mirror file is damaged; its intact records are used",
                    {"file", file->path});
   }

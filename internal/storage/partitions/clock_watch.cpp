@@ -183,7 +183,8 @@ void ClockWatch::check_clocks() {
   } else if (!trusted_ && right && !warned_ && (alone || last_heard_ || !clock_.vouches(reading))) {
     // The condition avoids a warning at every start, before the leader has responded.
     warned_ = true;
-    // Operator: `by` is the source of `expected`. See [Clocks](operate/troubleshooting.md#clocks).
+    // Operator: The field `by` says where the time in `expected` comes from. See
+    // [Clocks](operate/troubleshooting.md#clocks).
     NARAD_LOG_WARN(
         env_.log,
         "the wall clock differs from the expected time: nothing expires on this node until they "

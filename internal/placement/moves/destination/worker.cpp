@@ -467,7 +467,8 @@ Task<void> Worker::finish(Step step) {
                    {"hwm", made.marker.promoted_hwm});
   }
   if (made.cursors_dropped > 0) {
-    // Operator: They get duplicates of the retained records since their attach.
+    // Operator: Those children get duplicates of the records that the parent has committed since
+    // they were attached, and still retains.
     NARAD_LOG_WARN(
         env_.log,
         "move: damaged fan-out cursors were dropped; those children restart where they began",
@@ -677,8 +678,8 @@ void Worker::log_notes() {
                         {"why", machine_.last_error()});
         break;
       case Note::uninstall_refused:
-        // Operator: The flip did not happen. The sweep treats the copy as stale, and may quarantine
-        // it.
+        // Operator: The ownership did not change. The node later treats the copy as stale, and may
+        // quarantine it.
         NARAD_LOG_WARN(env_.log, "move: cannot uninstall the copy; leaving it in place",
                        {"partition", partition}, {"why", machine_.last_error()});
         break;
