@@ -246,7 +246,8 @@ Task<void> Operator::leave() {
   const Reply reply = co_await client_.insist({"POST", target});
   member.leaves = reply.status == 204 || reply.unsure;
   if (!member.leaves) co_return;
-  member.in_rotation = false;
+  // Clients without a load balancer use the node until it exits.
+  if (random_.below(3) == 0) member.in_rotation = false;
   meet_topics_on({node_});
   // The planner avoids a disk for five minutes after it has been too full for a copy.
   co_await await("a decommission", 7min, [&] { return !member.joined; });

@@ -150,6 +150,10 @@ Task<Reply> Client::once(Request request) {
           request.target, ' ', request.body.substr(0, 300), " -> ", reply.text);
   NARAD_LOG_INFO(cluster_.client_env().log, "request", {"exchange", line});
   if (reply.status == 500 && !cluster_.suffers(kDiskErrors)) co_await give_up(line);
+  // A node may close an idle connection just as a request is sent on it.
+  if (reply.status == 0 && reply.unsure && reply.span.to - reply.span.from > 100ms &&
+      !cluster_.judge.has_incident_in(reply.span))
+    co_await give_up("a healthy cluster has cut off a request: " + line);
   co_return reply;
 }
 
