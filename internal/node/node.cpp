@@ -639,6 +639,9 @@ Task<Result<void>> Node::Impl::start_http(Endpoint at) {
   how.backlogs = &monitor->backlogs();
   how.consumers = &monitor->consumers();
   how.answer_proxy = [this] { return drain->answer_proxy(); };
+  how.lacks_leader = [this] {
+    return plane && plane->membership().standing().without_leader >= std::chrono::seconds(1);
+  };
   if (!config.http.metrics_addr.empty()) {
     metrics_listener = std::make_unique<MetricsListener>(
         env, config, registry,
@@ -712,6 +715,8 @@ Task<void> Node::Impl::become_member() {
     co_return;
   }
   if (formed.value() == cluster::Formed::removed) co_return;
+  if (listeners)
+    plane->membership().leave_with([this](const std::string& why) { leave_cluster(why); });
   plane->start();
   belongs = true;
   while (!metastore->caught_up() || metastore->view()->members.find(node_id()) == nullptr) {

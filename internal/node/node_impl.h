@@ -90,6 +90,7 @@ struct Node::Impl {
   void become_ready();
   Task<void> stop();
   Task<void> close_parts();
+  void leave_cluster(const std::string& why);
 
   std::optional<std::uint64_t> undispatched() const {
     if (!ingress->is_open() || !dispatcher) return std::nullopt;
@@ -143,6 +144,7 @@ struct Node::Impl {
   bool ready = false;
   bool belongs = false;  // has bootstrapped or joined a cluster with peers
   bool shutting_down = false;
+  bool removed = false;  // from its cluster
   bool stopped = false;
   Event phase_ended;  // the start or the stop
   const std::uint64_t io_threads = options.io_loops != nullptr ? options.io_loops->size() : 0;

@@ -8,6 +8,11 @@ namespace {
 
 constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
 
+Task<void> exit_as_removed(Env& env, Task<void> first, std::string why) {
+  co_await std::move(first);
+  env.process.exit(kExitRemoved, why);
+}
+
 }  // namespace
 
 Task<void> Node::Impl::stop() {
@@ -42,6 +47,16 @@ Task<void> Node::Impl::stop() {
   stopped = true;
   phase_ended.notify_all();
   NARAD_LOG_INFO(env.log, "node stopped");
+}
+
+// A consume that the exit cuts off would leave its leases to run out, which counts as a failure.
+void Node::Impl::leave_cluster(const std::string& why) {
+  if (std::exchange(removed, true) || tasks.stopping()) return;
+  const Nanos grace = config.http.shutdown_grace;
+  broker->end_waits();
+  tasks.spawn("last requests", exit_as_removed(env, listeners->stop(grace), why));
+  // A request that hangs in a file operation cannot be cancelled.
+  tasks.spawn("exit", exit_as_removed(env, sleep_for(env, grace + kPeerGrace), why));
 }
 
 // Closes the parts that were opened, in reverse start order.

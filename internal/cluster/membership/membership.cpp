@@ -22,8 +22,7 @@ Membership::Membership(Env& env, FormationHost& host, Consensus& consensus, peer
           env, consensus, caller, service_, [this] { return host_.member_info(); },
           std::move(drain), [this] { return others(); },
           [this](const wire::MemberRefusal& r) {
-            env_.process.exit(kExitRemoved,
-                              removed_text(node_, r.removed_at, r.removed_ms, host_.data_dir()));
+            leave_(removed_text(node_, r.removed_at, r.removed_ms, host_.data_dir()));
           },
           options.heartbeat),
       controller_(
