@@ -136,20 +136,27 @@ std::optional<FairTurns::Turn> FairTurns::leave_rule_to(std::span<const Source> 
 FairTurns::Share FairTurns::choose_priority(const FairOffer& all, std::uint8_t leader,
                                             const Request& request) {
   bool is_contested = false;
+  std::uint32_t debt = 0;  // the highest of the contesting priorities
   for (unsigned priority = kFirstPriority; priority <= kLastPriority; ++priority) {
     const bool contests = priority > leader && all.lines[priority].waits();
     Line& line = lines_[priority];
     if (!contests) line.granted = std::min(line.granted, priority > leader ? 1U : 0U);
     line.is_pending = line.is_pending || contests;
     is_contested = is_contested || contests;
+    if (contests) debt = std::max(debt, all.lines[priority].debt);
   }
   // A worker may run its batch in sequence, so one slow job in each batch would stop them all. The
   // spare turns that the pool can afford therefore go into one batch.
-  const std::uint32_t least = std::clamp(free_debt(all, leader), 1U, request.max);
+  const std::uint32_t free = free_debt(all, leader);
+  const std::uint32_t burst = std::clamp(free, 1U, request.max);
+  // While an earlier burst is running, most turns of the next one would find no priority due. They
+  // wait for up to three bursts, so that those of several nodes follow each other.
+  const std::uint32_t least = std::clamp(debt > free / 2 ? 3 * free : free, 1U, request.max);
   // A batch takes its spare turns last, when the leader's leases in it offset the others' debts.
   const std::uint32_t room = request.room;
   if (!is_contested || room == request.max || among_priorities_.for_leader(room, least) == 0) {
-    for (std::uint32_t left = among_priorities_.take(room, least); left > 0; --left)
+    const std::uint32_t most = is_contested ? std::min(room, burst) : room;
+    for (std::uint32_t left = among_priorities_.take(most, least); left > 0; --left)
       grant_spare_turn(all, leader);
   }
   for (std::uint8_t priority = leader; priority <= kLastPriority; ++priority) {

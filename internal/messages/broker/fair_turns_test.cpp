@@ -110,6 +110,35 @@ TEST(FairTurns, Batches_GiveTheirLastTenthToAWorsePriority) {
   }
 }
 
+TEST(FairTurns, BatchesThroughSeveralNodes_GiveWorsePrioritiesAboutATenth) {
+  struct Worker {
+    FairTurns node;
+    int job_time = 0, free_at = 0;
+    ByPriority<std::uint32_t> held = {};
+  };
+  std::vector<Worker> workers{{{}, 100}, {{}, 118}, {{}, 137}};
+  std::uint32_t overtaking = 0;
+  for (int batch = 0; batch < 300; ++batch) {
+    Worker& worker = *std::ranges::min_element(workers, {}, &Worker::free_at);
+    worker.free_at += worker.job_time;
+    worker.held = {};
+    for (std::uint32_t room = 100; room > 0;) {
+      std::vector sources{fair_source(0, {1, 0}), fair_source(1, {3, 0}), fair_source(2, {5, 0})};
+      for (const Worker& each : workers) {
+        sources[0].offer.lines[1].held += each.held[1];
+        sources[1].offer.lines[3].debt += each.held[3];
+        sources[2].offer.lines[5].debt += each.held[5];
+      }
+      const FairTurns::Turn turn = worker.node.choose(sources, {{}, 100, room}).value();
+      worker.node.on_leased(turn, turn.max);
+      worker.held[turn.terms.worst.priority] += turn.max;
+      overtaking += turn.terms.overtakes ? turn.max : 0;
+      room -= turn.max;
+    }
+  }
+  EXPECT_GT(overtaking, 300U * 8);
+}
+
 TEST(FairTurns, EndlessJobs_StopFewOfTheWorkersThatRunTheirBatchesInSequence) {
   std::vector sources{fair_source(0, {1, 0}), fair_source(1, {5, 0})};
   FairTurns turns;
