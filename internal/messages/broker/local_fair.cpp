@@ -2,6 +2,9 @@
 // keys.
 #include <algorithm>
 #include <iterator>
+#include <span>
+#include <string_view>
+#include <vector>
 
 #include "internal/messages/broker/local_broker.h"
 
@@ -11,6 +14,28 @@ namespace {
 // A consume spends this long on opening and scanning partitions before it chooses among them.
 constexpr Nanos kProbingTime = std::chrono::milliseconds(300);
 constexpr Nanos kListTime = std::chrono::seconds(2);
+
+std::uint32_t count_owners(const metastore::TopicRow& row) {
+  std::vector<std::string_view> owners;
+  for (const Assignment& assignment : row.assignments) {
+    if (assignment.used && std::ranges::find(owners, assignment.owner_node) == owners.end())
+      owners.emplace_back(assignment.owner_node);
+  }
+  return std::max(static_cast<std::uint32_t>(owners.size()), 1U);
+}
+
+delivery::LeasesElsewhere leases_beside(std::uint32_t partition,
+                                        std::span<const FairTurns::Source> sources) {
+  delivery::LeasesElsewhere leases;
+  for (const FairTurns::Source& source : sources) {
+    if (source.id == partition) continue;
+    for (unsigned priority = kFirstPriority; priority <= kLastPriority; ++priority) {
+      leases.held[priority] += source.offer.lines[priority].held;
+      leases.debt[priority] += source.offer.lines[priority].debt;
+    }
+  }
+  return leases;
+}
 
 }  // namespace
 
@@ -65,6 +90,7 @@ Task<void> LocalBroker::consume_by_rank(metastore::TopicRowPtr row,
   const auto turns = [&]() -> FairTurns& {
     return rotations_.of(*metastore_.view(), row->topic.incarnation).fair[pinned];
   };
+  const std::uint32_t owners = count_owners(*row);
   Nanos first_lease{0};
   for (std::uint64_t bytes = 0, bytes_max = answer_bytes_max(terms.bytes_max);
        messages.size() < max && bytes < bytes_max;) {
@@ -76,6 +102,8 @@ Task<void> LocalBroker::consume_by_rank(metastore::TopicRowPtr row,
     options.records_max = turn->max;
     options.bytes_max = bytes_max - bytes;
     options.fair = turn->terms;
+    options.elsewhere = leases_beside(turn->id, offers.sources);
+    options.elsewhere.owners = owners;
     const TopicPartition id{row->topic.name, PartitionId(turn->id)};
     auto part = co_await consume_from(id, row, std::move(options));
     const auto leased = static_cast<std::uint32_t>(part ? part.value().size() : 0);

@@ -20,6 +20,7 @@
 // waits for it, and whoever settles must do so too.
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -85,9 +86,17 @@ struct DeliveryConfig {
   std::shared_ptr<PaddingBudget> padding;       // for the journals; may be null
   std::shared_ptr<MemoryBudget> fair_memory;    // null: no limit
   std::shared_ptr<MemoryBudget> reason_memory;  // for the reasons of nacks; likewise
+  // No owner has leased a record since then. Unset: one may have until the opening.
+  std::optional<Nanos> idle_since;
   // These two count only if it is ordered.
   Nanos visibility = std::chrono::seconds(30);  // the topic's
   std::shared_ptr<MemoryBudget> key_memory;     // null: no limit
+};
+
+// The running leases in the other partitions of a fair topic, as far as one owner knows them.
+struct LeasesElsewhere {
+  ByPriority<std::uint32_t> held, debt;  // in that owner's partitions, as in FairOffer::Line
+  std::uint32_t owners = 1;              // of the topic
 };
 
 struct ConsumeOptions {
@@ -104,7 +113,8 @@ struct ConsumeOptions {
   std::uint64_t call = kUnnamedCall;
   // Receives the leases that the next owner may have even if this call fails. May be null.
   std::vector<Lease>* stranded = nullptr;
-  FairTerms fair;  // count only in a fair partition
+  FairTerms fair;             // count only in a fair partition
+  LeasesElsewhere elsewhere;  // likewise
   HolderPtr holder;
 
   Result<bool> ask_gate() const { return may_lease ? may_lease() : true; }

@@ -651,6 +651,8 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   config.replicated = row.replicated();
   config.key_memory = key_memory_;
   config.fair_memory = fair_memory_;
+  if (const auto idle = idle_closes_.extract(id); idle && idle.mapped().holds(&row))
+    config.idle_since = idle.mapped().last_used;
   config.reason_memory = reason_memory_;
   config.padding = padding_;
   config.on_acks_stored = [weak = std::weak_ptr(opened.log)](Offset end) {
@@ -884,9 +886,12 @@ bool Partitions::is_idle(const OpenPartition& partition, Nanos unused_for) const
   // A closed partition lets no lease expire, and forgets acks that the disk has not taken yet.
   const auto stats = partition.delivery->stats();
   if (stats.in_flight > 0 || stats.unsaved_acks > 0) return false;
-  // A closed partition neither announces the end of a delay nor offers dead letters, so one that
-  // has either is closed only to make room for another.
-  return unused_for == Nanos(0) || stats.delayed + stats.exhausted == 0;
+  // A closed partition neither announces the end of a delay nor offers dead letters, and forgets
+  // which keys wait for their rate. One that may have any of those is closed only to make room.
+  const auto row = metastore_.view()->topics.get(partition.id.topic);
+  const Nanos interval = row ? row->topic.fair_rules().interval : Nanos(0);
+  return unused_for == Nanos(0) || (stats.delayed + stats.exhausted == 0 &&
+                                    env_.clock.mono() - partition.last_used >= interval);
 }
 
 Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition, Nanos unused_for) {
@@ -894,6 +899,9 @@ Task<bool> Partitions::close_if_idle(std::shared_ptr<OpenPartition> partition, N
   auto guard = co_await slot->lock.lock(partition->id.partition);
   if (!is_idle(*partition, unused_for)) co_return false;
   open_.erase(partition->id);  // a new open() now waits for the lock
+  if (!partition->follower())
+    idle_closes_[partition->id] = {partition->incarnation, partition->by_move,
+                                   partition->last_used};
   co_await close(partition);
   co_return true;
 }
@@ -921,6 +929,9 @@ Task<std::size_t> Partitions::close_elsewhere() {
 }
 
 Task<std::size_t> Partitions::close_idle() {
+  std::erase_if(idle_closes_, [view = metastore_.view()](const auto& idle) {
+    return !idle.second.holds(view->assignment(idle.first.topic, idle.first.partition));
+  });
   if (options_.idle_close <= Nanos(0)) co_return 0;
   std::size_t closed = 0;
   for (auto& partition : list_open(true, true)) {

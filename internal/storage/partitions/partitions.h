@@ -386,6 +386,16 @@ class Partitions {
     TopicLock lock;
     std::shared_ptr<delivery::Waiters> waiters;
   };
+  // A partition that this node has closed as idle while it owned it.
+  struct IdleClose {
+    Incarnation incarnation{0};
+    RaftIndex by_move{0};
+    Nanos last_used{0};
+    // Whether no other node has owned it since. `row` may be null.
+    bool holds(const Assignment* row) const {
+      return row != nullptr && row->incarnation == incarnation && row->owned_by_move == by_move;
+    }
+  };
 
   // Calls TopicLock::lock_in(). An open partition of the incarnation on that disk proves that the
   // topic's directory is ready.
@@ -484,6 +494,7 @@ class Partitions {
   std::size_t opening_ = 0;  // partitions whose files are being opened
   std::map<std::string, std::string> vanished_;
   std::map<TopicPartition, Assignment> missing_;
+  std::map<TopicPartition, IdleClose> idle_closes_;  // until they are opened again
   // The logs that replace_files() has stored, and that have not been opened or changed since.
   std::map<TopicPartition, TopicLock::Directory> just_stored_;
   bool has_had_host_ = false;

@@ -164,6 +164,55 @@ TEST_F(FairTopic, LowerRate_AppliesWithoutAConsume) {
   EXPECT_EQ(work(parent, 1), "");
 }
 
+TEST_F(FairTopic, EndlessJobsOfKeysAtTheirLimit_TakeAtMostOneMoreWorkerForEachOwner) {
+  begin_fair(12);
+  set(parent, &Patch::max_in_flight_per_key, 1);
+  for (std::uint32_t p = 0; p < 12; ++p) {
+    publish(1, cat(p), p, priority(5));
+    publish(200, cat(p), p, priority(1));
+  }
+  int endless = 0;
+  for (int n = 0; n < 1'000; ++n) {
+    const api::LeasedMessage job = take(parent, 1).at(0);
+    endless += job.record.offset == Offset(0) ? 1 : 0;
+    if (job.record.offset != Offset(0)) ack({job});
+  }
+  EXPECT_LE(endless, 2 + 3);
+}
+
+class IdleFairTopic : public FairTopic {
+ protected:
+  void begin_with_rate(std::int64_t rate) {
+    configure = [](Config& config) { config.storage.idle_log_eviction_ms = 60'000; };
+    begin_fair(1);
+    set(parent, &Patch::max_rate_per_key, rate);
+    publish(50, "a");
+    ASSERT_EQ(work(parent, 1), "a");
+  }
+  bool is_open() {
+    const std::string owner = row_of(parent)->assignments.at(0).owner_node;
+    return !c.running(owner.back() - '0').node.partitions().open_now().empty();
+  }
+};
+
+TEST_F(IdleFairTopic, ClosedPartition_KeepsWhatItsKeysHaveSaved) {
+  begin_with_rate(5 * kRateUnit);
+  c.sim.run_for(3min);
+  ASSERT_FALSE(is_open());
+  EXPECT_EQ(keys_of(take(parent)), "aaaaa");
+}
+
+TEST_F(IdleFairTopic, VeryLowRate_GainsNoDeliveryFromAPause) {
+  begin_with_rate(kRateUnit / 500);
+  c.sim.run_for(3min);
+  EXPECT_EQ(work(parent, 2), "");
+  c.sim.run_for(2min);
+  EXPECT_EQ(work(parent, 2), "");
+  c.sim.run_for(10min);
+  ASSERT_FALSE(is_open());
+  EXPECT_EQ(work(parent, 2), "a");
+}
+
 TEST_F(FairTopic, RedrivenMessage_GoesToThePresentPartitionOfItsKey) {
   begin_fair(3);
   const Topic dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();

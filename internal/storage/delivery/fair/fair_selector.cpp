@@ -25,7 +25,8 @@ FairSelector::FairSelector(DeliveryState& state)
       memory_(state.config.fair_memory),
       scan_advanced_(state.env),
       identifying_(state.env) {
-  if (state.opened_with_deliveries) inherited_at_ = state.opened_at;
+  if (state.opened_with_deliveries)
+    inherited_at_ = state.config.idle_since.value_or(state.opened_at);
 }
 
 void FairSelector::set_rules(const FairRules& rules) {
@@ -263,6 +264,7 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
     return std::nullopt;
   };
   out.keeps_order = true;
+  keys_->set_elsewhere(options.elsewhere);
   for (std::uint64_t turn = 0; turn < count; ++turn) {
     if (is_spare) keys_->count_spare_turn(terms.worst.priority);
     if (const std::optional<FairTable::Choice> choice = next_fetched()) {

@@ -86,7 +86,7 @@ class FairSelector final : public Selector {
   OffsetSelector by_offset_;
   FairRules rules_;
   KeyBucket first_bucket_;
-  // An earlier owner may have used tokens until then.
+  // Until then, tokens may have been used before the partition was opened.
   std::optional<Nanos> inherited_at_;
 
   std::unique_ptr<FairTable> keys_;  // null while all scanned records are plain

@@ -10,8 +10,9 @@ namespace {
 constexpr auto kLeaseLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_in_flight);
 constexpr auto kShareLimit = static_cast<DeliveryLimits>(DeliveryLimit::in_flight);
 constexpr auto kRateLimit = static_cast<DeliveryLimits>(DeliveryLimit::key_rate);
-// A limit hides all lanes of a key from the spare turns, so the key has spare turns of its own.
-constexpr unsigned kSpareTurnOfKey = 10;
+// A key has spare turns of its own for this many leases after it has reached a limit. That covers
+// the largest batch, at whose end the limit would hide it again.
+constexpr std::uint16_t kLimitedLeases = 1'000;
 
 // Moves a value from the position `old` of an index to `now`.
 template <class Index, class Position, class Value>
@@ -235,6 +236,9 @@ void FairTable::give_back(const TakenTurn& turn, Key& key, std::uint8_t priority
   lane.retry_is_next = turn.retry_was_next;
   lane.last = std::min(lane.last, turn.last);
   lane.passed = std::max(lane.passed, turn.passed);
+  for (Lane& worse : key.lanes) {
+    if (worse.priority > priority && worse.passed > 0) --worse.passed;
+  }
 }
 
 std::uint64_t FairTable::receives_of(Offset offset) const {
@@ -315,9 +319,8 @@ std::uint64_t FairTable::room_of(const Key& key, DeliveryLimits& limits) const {
 void FairTable::place(Key& key, Lane& lane, bool may_be_served) {
   std::optional<Place> by_rank, by_due;
   if (may_be_served) {
-    const std::int64_t turn = key.served_at
-                                  ? key.served_at->count()
-                                  : static_cast<std::int64_t>(choose(key, lane).offset.value());
+    const std::int64_t turn = key.served_at ? key.served_at->count()
+                                            : static_cast<std::int64_t>(next_of(key, lane).value());
     constexpr std::int64_t kNeverServed = std::int64_t{1} << 62;
     by_rank = {key.in_flight, key.served_at ? turn : turn - kNeverServed};
     by_due = {due_turn(lane.last, key.debt), key.served_at ? turn : turn + kNeverServed};
@@ -421,21 +424,34 @@ const FairTable::Free& FairTable::first_returned(const Key& key, const Lane& lan
   return *free_.lower_bound({key.hash, lane.priority, 1, Offset(0)});
 }
 
-FairTable::Choice FairTable::choose(const Key& key, const Lane& turn) const {
-  const Lane* served = &turn;
-  unsigned place = 0;
-  for (const Lane& worse : key.lanes) {
-    if (worse.priority > turn.priority && worse.size() > 0 &&
-        worse.passed + 1U >= kSpareTurnOfKey * ++place)
-      served = &worse;
-  }
-  const Lane& lane = *served;
+Offset FairTable::next_of(const Key& key, const Lane& lane) const {
   const std::optional<Offset> unseen = first_unseen(key, lane);
   const bool takes_unseen = unseen && (lane.returned == 0 || !(lane.retry_is_next || keeps_order_));
-  return {takes_unseen ? *unseen : first_returned(key, lane).offset,
-          {key.hash, lane.priority},
-          {turn.priority, key.in_flight},
-          key.served_at};
+  return takes_unseen ? *unseen : first_returned(key, lane).offset;
+}
+
+// A limit hides all lanes of a key from the spare turns among priorities. So the key applies their
+// rule to its own leases. The debt is the topic's, in which each owner is assumed to have as much.
+const FairTable::Lane& FairTable::lane_for(const Key& key, const Lane& turn) const {
+  if (key.limited_for == 0) return turn;
+  const std::uint64_t free =
+      (lines_[turn.priority].held + elsewhere_.held[turn.priority]) / (kSpareEvery - 1);
+  const Lane* served = &turn;
+  std::uint64_t place = 0;
+  for (const Lane& worse : key.lanes) {
+    if (worse.priority <= turn.priority || worse.size() == 0) continue;
+    const std::uint64_t debt = lines_[worse.priority].debt + elsewhere_.debt[worse.priority];
+    const std::uint64_t due =
+        due_turn(0, (debt - std::min(debt, free)) * elsewhere_.owners, ++place);
+    if ((worse.passed + 1) / kSpareEvery >= due) served = &worse;
+  }
+  return *served;
+}
+
+FairTable::Choice FairTable::choose(const Key& key, const Lane& turn) const {
+  const Lane& lane = lane_for(key, turn);
+  return {
+      next_of(key, lane), {key.hash, lane.priority}, {turn.priority, key.in_flight}, key.served_at};
 }
 
 const FairTable::Lane& FairTable::lane_with_first_unseen(const Key& key) const {
@@ -505,6 +521,7 @@ void FairTable::lease(const Choice& choice, Overtaken overtaken, Nanos expiry,
     untrack(it);
   }
   table_.lease_chosen(choice.offset, expiry, out);
+  overtaken.priority = overtaken.priority || choice.tenant.priority != choice.rank.priority;
   Track entry{&key, 0, State::leased, choice.tenant.priority, overtaken.key, overtaken.priority};
   if (is_limited(key) && rules_.interval > Nanos(0)) {
     key.bucket.take(now_, rules_.interval);
@@ -515,8 +532,12 @@ void FairTable::lease(const Choice& choice, Overtaken overtaken, Nanos expiry,
   key.served_at = last_served_at_ = std::max(now_, last_served_at_ + Nanos(1));
   refresh(key);
   for (Lane& worse : key.lanes) {
-    if (key.limits != 0 && worse.priority > choice.tenant.priority && worse.passed < UINT8_MAX)
-      ++worse.passed;
+    if (worse.priority > choice.tenant.priority) ++worse.passed;
+  }
+  if (key.limits != 0) {
+    key.limited_for = kLimitedLeases;
+  } else if (key.limited_for > 0) {
+    --key.limited_for;
   }
 }
 

@@ -19,6 +19,7 @@
 #include <vector>
 
 #include "internal/core/model/queues/key_scan.h"
+#include "internal/storage/delivery/delivery.h"
 #include "internal/storage/delivery/fair/key_bucket.h"
 #include "internal/storage/delivery/fair/offset_queue.h"
 #include "internal/storage/delivery/leases.h"
@@ -44,6 +45,8 @@ class FairTable {
   // While this is set, a record that begins to wait counts as unread, unless its key is known
   // anyway.
   void save_memory(bool saves) { saves_memory_ = saves; }
+  // These leases count when a key at its limit would give a turn to a worse priority.
+  void set_elsewhere(const LeasesElsewhere& leases) { elsewhere_ = leases; }
 
   // REQUIRES: the scan begins where the last one ended, or later.
   void add(const KeyScan& scan);
@@ -134,8 +137,7 @@ class FairTable {
     std::uint32_t returned = 0;  // those that have come back
     std::uint8_t priority = kDefaultPriority;
     bool retry_is_next = true;
-    // Since it was last served, the leases of better lanes that have brought its key to a limit.
-    std::uint8_t passed = 0;
+    std::uint32_t passed = 0;  // the leases of its key's better lanes since it was last served
     std::optional<Place> by_rank = {}, by_due = {};  // only while it may be served
     std::uint64_t size() const { return queue.size() + unseen + returned; }
   };
@@ -149,6 +151,8 @@ class FairTable {
     std::optional<Nanos> served_at;
     KeyBucket bucket;
     bool parked = false;
+    // It has reached a limit lately, and has spare turns of its own for this many more leases.
+    std::uint16_t limited_for = 0;
 
     // What refresh() has derived from those.
     std::optional<Offset> first_unseen;  // only while it may be served
@@ -189,7 +193,7 @@ class FairTable {
     std::uint64_t last;              // of its lane, like the last two
     std::uint64_t free_turn : 48;    // the record's Free::turn
     bool retry_was_next : 1;
-    std::uint8_t passed : 8;
+    std::uint32_t passed;
   };
 
   Key& key_of(std::uint64_t hash);
@@ -226,7 +230,10 @@ class FairTable {
   std::optional<Offset> first_unseen(const Key& key, const Lane& lane) const;
   // REQUIRES: the lane has one.
   const Free& first_returned(const Key& key, const Lane& lane) const;
-  // Returns the record that takes the lane's turn. That may be one of a worse lane of its key.
+  Offset next_of(const Key& key, const Lane& lane) const;
+  // Returns the lane that takes the lane's turn: a worse one of its key that is due, or itself.
+  const Lane& lane_for(const Key& key, const Lane& turn) const;
+  // Returns the record that takes the lane's turn.
   Choice choose(const Key& key, const Lane& turn) const;
   const Lane& lane_with_first_unseen(const Key& key) const;
   void correct_waiting(const Key& key, KeyLoad& load, std::size_t& runs_left) const;
@@ -234,6 +241,7 @@ class FairTable {
   LeaseTable& table_;
   FairRules rules_;
   KeyBucket first_bucket_;
+  LeasesElsewhere elsewhere_;
   std::uint64_t share_ = UINT64_MAX;  // of the partition's leases, for one key
   Nanos now_{0};
   Offset end_{0};  // of the records that were added

@@ -155,6 +155,51 @@ TEST(FairTable, KeyAtItsLimit_GivesItsLowerPrioritiesTurnsOfItsOwn) {
   EXPECT_EQ(priorities, "1111111113111111111531");
 }
 
+TEST(FairTable, KeyThatReachesItsLimitInEachBatch_GivesATenthToALowerPriority) {
+  FairBench b({true, 50});
+  b.commit(std::string(50, 'a'), 3);
+  b.commit(std::string(300, 'a'), 1);
+  std::vector<int> normal;
+  for (int round = 0; round < 4; ++round) {
+    std::vector<Lease> batch;
+    while (const auto one = b.lease()) batch.push_back(*one);
+    normal.push_back(0);
+    for (const Lease& lease : batch) {
+      normal.back() += lease.offset < Offset(50) ? 1 : 0;
+      b.ack(lease);
+    }
+  }
+  EXPECT_EQ(normal, (std::vector{0, 5, 5, 5}));
+}
+
+TEST(FairTable, EndlessJobsOfAKeyAtItsLimit_GainWorkersEverMoreSlowly) {
+  FairBench b({true, 5});
+  b.commit("aaaaa", 5);
+  b.commit(std::string(400, 'a'), 1);
+  std::deque<Lease> urgent;
+  std::vector<int> gained;
+  for (int lease = 1; lease <= 400; ++lease) {
+    if (urgent.size() + gained.size() == 5) {
+      b.ack(urgent.front());
+      urgent.pop_front();
+    }
+    const Lease one = b.lease().value();
+    one.offset < Offset(5) ? gained.push_back(lease) : urgent.push_back(one);
+  }
+  EXPECT_EQ(gained, (std::vector{10, 90, 360}));
+}
+
+TEST(FairTable, LeasesThatNoConsumerHasSeen_EarnALowerPriorityNoTurn) {
+  FairBench b({true, 1});
+  b.commit("a", 5);
+  b.commit("a", 1);
+  for (int n = 0; n < 20; ++n) {
+    const Lease one = b.lease().value();
+    ASSERT_EQ(one.offset, Offset(1));
+    (void)b.table.release(b.now, one);
+  }
+}
+
 TEST(FairTable, KeyWithItsShareOfThePartition_IsAtItsLimit) {
   FairBench b;
   b.keys.set_partition_limit(10);

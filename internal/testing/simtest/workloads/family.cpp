@@ -25,6 +25,8 @@ std::span<const Family::Operation> Family::operations() {
       {"crowd", 20, &Family::crowd, {}},
       {"compete", 15, &Family::compete, {}, false, 0},
       {"share_limit", 15, &Family::share_limit, {}, false, 0},
+      {"hold_slow_jobs", 15, &Family::hold_slow_jobs, {}, false, 0},
+      {"poll_rarely", 10, &Family::poll_rarely, {}, false, 0, false},
       {"overrun", 15, &Family::overrun, {}, false, 0},
       {"long_poll", 30, &Family::long_poll, {}},
       {"hang_up", 10, &Family::hang_up, {}},

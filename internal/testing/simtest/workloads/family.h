@@ -146,7 +146,10 @@ class Family {
   Task<void> finish_all(Queue& queue);
   // Returns a test of whether nothing has disturbed the topic since this call.
   std::function<bool()> watch_turns(Queue& queue, Time began);
+  Task<void> limit_keys(Queue& queue, std::string setting, std::int64_t limit);
   Task<void> share_limit(Queue&);
+  Task<void> hold_slow_jobs(Queue&);
+  Task<void> poll_rarely(Queue&);
   Task<void> overrun(Queue&);
 
   // settlements.cpp
@@ -206,7 +209,8 @@ class Family {
   std::set<std::string> choices_;
   std::map<const Operation*, std::uint32_t> weights_;  // of the operations that it has
   std::optional<Phase> finished_;
-  bool drains_ = false, has_competed_ = false, has_shared_limit_ = false;
+  bool drains_ = false, has_competed_ = false, has_shared_limit_ = false,
+       has_held_slow_jobs_ = false;
   int backups_ = 0;
 
   std::deque<Queue> queues_;

@@ -92,20 +92,28 @@ Task<void> Family::compete(Queue&) {
   co_await finish_all(queue);
 }
 
-// A key may run one job at a time. Its urgent jobs must not wait for the normal ones of other keys,
-// and its own normal job must not starve behind them. One fast worker takes batches.
+Task<void> Family::limit_keys(Queue& queue, std::string setting, std::int64_t limit) {
+  Members patch{{std::move(setting), cat(limit)}, {"fair", "true"}};
+  co_await change(queue, std::move(patch));
+}
+
+// A key may run few jobs at a time. Its urgent jobs must not wait for the normal ones of other
+// keys, and its own normal jobs must get a tenth of its deliveries. One fast worker takes batches.
 Task<void> Family::share_limit(Queue&) {
-  constexpr int kRounds = 24;
+  constexpr std::int64_t kRounds = 24;
   Queue& queue = top();
-  if (!suits_turns(queue) || queue.settings().key_in_flight_max != 1 ||
-      queue.settings().in_flight_max < 100 || std::exchange(has_shared_limit_, true))
+  const Settings topic = queue.settings();
+  if (!suits_turns(queue) || topic.in_flight_max < 100 || std::exchange(has_shared_limit_, true))
     co_return;
   const Time began = now();
   co_await finish_all(queue);
+  const auto limit = one_of<std::int64_t>({1, 2, 5});
+  co_await limit_keys(queue, "max_in_flight_per_key", limit);
   const std::string key = cat("limited", last_number_);
+  const std::int64_t normal_min = kRounds * limit / 10 - 1;
   std::vector<Content> contents;
-  add_jobs(contents, 1, key, 3);
-  add_jobs(contents, kRounds, key, 1);
+  add_jobs(contents, normal_min, key, 3);
+  add_jobs(contents, kRounds * limit, key, 1);
   for (int other = 0; other < 4; ++other) add_jobs(contents, kRounds, cat("other", other), 3);
   if (!co_await send(std::move(contents), false)) co_return;
   co_await client_.wait(500ms);
@@ -113,7 +121,7 @@ Task<void> Family::share_limit(Queue&) {
 
   const auto is_judged = watch_turns(queue, began);
   const Poll poll{1s, kLong, 10, one_of(cluster_.joined())};
-  int urgent = 0, normal = 0;
+  std::int64_t urgent = 0, normal = 0;
   for (int round = 0; round < kRounds; ++round) {
     (void)co_await receive(queue, poll);
     for (const Job* job : queue.open()) {
@@ -122,12 +130,79 @@ Task<void> Family::share_limit(Queue&) {
     co_await ack_all(queue, poll.node);
   }
   if (is_judged()) {
-    if (urgent < kRounds - 3)
-      queue.fail(kProgress, cat("an urgent key is in only ", urgent, " of ", kRounds, " batches"));
-    if (normal == 0)
-      queue.fail(kProgress, cat("a key's normal job has waited for ", urgent, " urgent ones"));
+    if (urgent < (kRounds - 2) * limit - normal_min)
+      queue.fail(kProgress, cat("an urgent key has ", urgent, " jobs in ", kRounds, " batches"));
+    if (normal < normal_min)
+      queue.fail(kProgress, cat("a key has had ", normal, " normal and ", urgent, " urgent jobs"));
     cluster_.judge.reach.hit("seen: priorities within a key's limit");
   }
+  co_await limit_keys(queue, "max_in_flight_per_key", topic.key_in_flight_max);
+  co_await finish_all(queue);
+}
+
+// Each key may run one job at a time, and has a slow one of a worse priority. Those must not take
+// the workers from the urgent jobs.
+Task<void> Family::hold_slow_jobs(Queue&) {
+  constexpr int kKeys = 10, kLeases = 110;
+  Queue& queue = top();
+  const Settings topic = queue.settings();
+  if (!suits_turns(queue) || topic.in_flight_max < 100 || std::exchange(has_held_slow_jobs_, true))
+    co_return;
+  const Time began = now();
+  co_await finish_all(queue);
+  co_await limit_keys(queue, "max_in_flight_per_key", 1);
+  const std::size_t first = last_number_ + 1;
+  std::vector<Content> contents;
+  for (const auto& [count, priority] : {std::pair(1, 5), std::pair(20, 1)}) {
+    for (int key = 0; key < kKeys; ++key) add_jobs(contents, count, cat("mixed", key), priority);
+  }
+  if (!co_await send(std::move(contents), false)) co_return;
+  co_await client_.wait(500ms);
+  co_await come_to_rest(queue);
+
+  const auto is_judged = watch_turns(queue, began);
+  const Poll poll{0s, kLong, 1, one_of(cluster_.joined())};
+  const auto is_slow = [first](const Job* job) {
+    return job->lease && job->content.number >= first && job->content.priority == 5;
+  };
+  for (int left = kLeases; left > 0 && co_await receive(queue, poll); --left) {
+    std::vector<Job*> done = queue.open();
+    std::erase_if(done, [&](const Job* job) { return !job->lease || is_slow(job); });
+    if (!done.empty()) co_await settle_many(queue, std::move(done), {"ack"}, poll.node);
+  }
+  if (is_judged()) {
+    // Two spare turns of the worker's node are due, and one of the keys of each owner.
+    const std::int64_t owners =
+        std::min<std::int64_t>(topic.partitions, std::ssize(cluster_.joined()));
+    if (const auto slow = std::ranges::count_if(queue.open(), is_slow); slow > 2 + owners)
+      queue.fail(kProgress, cat("slow jobs have got ", slow, " of ", kLeases, " leases"));
+    cluster_.judge.reach.hit("seen: slow jobs within a key's limit");
+  }
+  co_await limit_keys(queue, "max_in_flight_per_key", topic.key_in_flight_max);
+  co_await finish_all(queue);
+}
+
+// A worker calls so rarely that its partition may be closed in between. The key's rate must not
+// hold its job back.
+Task<void> Family::poll_rarely(Queue&) {
+  Queue& queue = top();
+  if (!suits_turns(queue)) co_return;
+  const Time began = now();
+  co_await finish_all(queue);
+  co_await limit_keys(queue, "max_rate_per_key", 1);
+  std::vector<Content> contents;
+  add_jobs(contents, 2, "rare", 3);
+  if (co_await send(std::move(contents), false)) {
+    (void)co_await receive(queue, {2s, kLong, 1});
+    co_await ack_all(queue);
+    const auto is_judged = watch_turns(queue, began);
+    co_await client_.wait(8s);
+    const Received received = co_await request_messages(queue, {0s, kLong, 1});
+    co_await take(queue, received);
+    if (received.reply.headers.get("X-Narad-Limit-Reached") == "max_rate_per_key" && is_judged())
+      queue.fail(kProgress, "its rate holds back a key that has been idle");
+  }
+  co_await limit_keys(queue, "max_rate_per_key", 0);
   co_await finish_all(queue);
 }
 
