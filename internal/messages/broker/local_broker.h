@@ -262,6 +262,14 @@ class LocalBroker {
                                const std::vector<ReceiptHandle>& handles,
                                const std::vector<std::size_t>& indices, const Settlement& how,
                                std::vector<Result<void>>& results);
+  // Turns each `gone` among the results into a temporary error, unless this node can show that it
+  // still owns the partition. A replaced owner does not know the leases of its successor.
+  Task<void> confirm_refusals(const metastore::TopicRow& row,
+                              const std::vector<ReceiptHandle>& handles,
+                              std::vector<Result<void>>& results, Deadline deadline);
+  // Commits an empty entry to the journal of leases. The followers refuse that of a replaced owner.
+  Task<Result<void>> confirm_by_followers(const metastore::TopicRow& row, TopicPartition id,
+                                          Deadline deadline);
   Task<Result<void>> settle_late(const metastore::TopicRow& row, const storage::Pin& pin,
                                  ReceiptHandle handle, SettleMode mode, Nanos visibility);
   // Acks a message whose own record is settled or gone, if it has been carried.

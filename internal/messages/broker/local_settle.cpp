@@ -21,6 +21,9 @@ namespace {
 // How long a revocation, or a consumer that gives an ordinary lease back, waits for the journal.
 constexpr Nanos kJournalWait = std::chrono::seconds(1);
 
+// How long a refusal waits for the leader, before the followers are asked instead.
+constexpr Nanos kLeaderWait = std::chrono::seconds(1);
+
 // A snooze ends this long before retention would delete its record.
 constexpr std::chrono::milliseconds kSnoozeMargin = std::chrono::minutes(1);
 constexpr Nanos kSnoozeReadWait = std::chrono::seconds(1);
@@ -62,6 +65,10 @@ std::vector<delivery::SettleStatus> settle_each(delivery::Delivery& consumers, S
   return statuses;
 }
 
+bool is_lease_gone(const Result<void>& result) {
+  return !result && result.error().code() == Errc::gone;
+}
+
 Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery& consumers,
                         Offset offset, SettleMode mode) {
   if (status == delivery::SettleStatus::done) return ok();
@@ -94,6 +101,7 @@ Result<void> LocalBroker::check_settling(const metastore::TopicRow& row,
 Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnation incarnation,
                                                     std::vector<ReceiptHandle> handles,
                                                     Settlement how) {
+  const Deadline deadline = Deadline::after(env_, delivery::kLeaseCommitTimeout);
   // A partition that was never used has no leases.
   std::vector<Result<void>> results(handles.size(), Result<void>(lease_lost()));
   auto found = row(topic, incarnation);
@@ -104,7 +112,8 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
            !assignments[handle.partition.value()].used;
   };
   if (found &&
-      (found.value()->topic.ordering.ordered || feature_level() >= kMachineFaultsFeatureLevel) &&
+      (found.value()->topic.ordering.ordered || found.value()->topic.replicated() ||
+       feature_level() >= kMachineFaultsFeatureLevel) &&
       std::ranges::any_of(handles, seems_unused)) {
     const auto current = co_await metastore_.barrier(delivery::kLeaseCommitTimeout);
     found = current ? row(topic, incarnation) : current.error().with_code(Errc::unavailable);
@@ -143,7 +152,60 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
   if (!committed.empty()) co_await commits.run();
   for (const auto& [partition, outcome] : committed)
     refuse(by_partition[partition], outcome->value());
+  // In an ordered topic, settle_in() has committed an entry for every outcome.
+  if (!found.value()->topic.ordering.ordered && std::ranges::any_of(results, is_lease_gone))
+    co_await confirm_refusals(*found.value(), handles, results, deadline);
   co_return results;
+}
+
+Task<void> LocalBroker::confirm_refusals(const metastore::TopicRow& row,
+                                         const std::vector<ReceiptHandle>& handles,
+                                         std::vector<Result<void>>& results, Deadline deadline) {
+  std::map<PartitionId, std::vector<std::size_t>> refused;
+  for (std::size_t i = 0; i < handles.size(); ++i) {
+    const std::size_t partition = handles[i].partition.value();
+    if (is_lease_gone(results[i]) && partition < row.assignments.size() &&
+        row.assignments[partition].used && row.assignments[partition].replicas.size() > 1)
+      refused[handles[i].partition].push_back(i);
+  }
+  if (refused.empty()) co_return;
+  // The leader is asked first, because that needs no write.
+  bool is_view_current = false;
+  if (!metastore_.leader().node.empty())
+    is_view_current = static_cast<bool>(co_await metastore_.barrier(kLeaderWait));
+  ConcurrentTasks commits(env_);
+  std::map<PartitionId, ConcurrentTasks::Slot<Result<void>>> committed;
+  if (!is_view_current) {
+    for (const auto& [partition, indices] : refused)
+      committed[partition] =
+          commits.add(confirm_by_followers(row, {row.topic.name, partition}, deadline));
+    co_await commits.run();
+  }
+  for (const auto& [partition, indices] : refused) {
+    const TopicPartition id{row.topic.name, partition};
+    Result<void> owns = is_view_current ? Result<void>(ok()) : committed[partition]->value();
+    if (standing(row, id).replaced) {
+      owns = storage::new_owner();
+    } else if (!owns && owns.error().code() != Errc::not_owner) {
+      owns = Error(Errc::unavailable,
+                   cat("node ", node_id_, " does not know the lease, and cannot confirm that it ",
+                       "still owns partition ", to_string(id), ", so try again or through another ",
+                       "node: ", owns.error().text()));
+    }
+    if (owns) continue;
+    for (const std::size_t i : indices) results[i] = owns;
+  }
+}
+
+Task<Result<void>> LocalBroker::confirm_by_followers(const metastore::TopicRow& row,
+                                                     TopicPartition id, Deadline deadline) {
+  NARAD_CO_TRY(const auto opened, co_await open_for(Purpose::settle, row, id));
+  delivery::StoredLeases& stored = (*opened)->delivery->stored_leases();
+  if (!stored.is_extended()) co_return Error(Errc::unavailable, "it cannot reach a leader");
+  NARAD_CO_TRY(co_await stored.journal().ready(deadline));
+  NARAD_CO_TRY(check_settling(row, *opened));
+  stored.journal().entry();
+  co_return co_await stored.commit(deadline);
 }
 
 Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,

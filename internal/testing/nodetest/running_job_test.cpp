@@ -1,6 +1,7 @@
 // The leases of an ordinary topic outlast its owners, and none stays without a holder.
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
+#include "internal/testing/nodetest/four_nodes_for_test.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 
 namespace narad::node {
@@ -114,6 +115,48 @@ TEST_F(RunningJob, LeaseRunsOutAtAnOwnerThatIsBeingReplaced_ItMakesNoDeadLetter)
   c.net.heal();
   c.sim.run_for(20s);
   EXPECT_THAT(take(dead), IsEmpty());
+}
+
+TEST_F(RunningJob, LeaseOfTheSuccessor_IsNotCalledLostByTheOwnerThatIsCutOff) {
+  begin(3);
+  replicate();
+  produce(1);
+  c.sim.run_for(2s);
+  cut_off(2);
+  wait_until([&] { return owner_of(c, parent) != 2; });
+  std::vector<api::LeasedMessage> held;
+  for (int tries = 0; held.empty() && tries < 20; ++tries) held = take(parent, 1, 1h);
+  // At first, the old owner has yet to notice anything.
+  for (const SettleMode mode : {SettleMode::extend, SettleMode::nack, SettleMode::ack}) {
+    const Result<void> settled =
+        c.on(2, c.broker(2).settle(parent.name, parent.incarnation, held.at(0).handle, mode));
+    EXPECT_EQ(settled.error().code(), Errc::unavailable) << settled.error().text();
+    c.sim.run_for(5s);
+  }
+  EXPECT_TRUE(settle(parent, held.at(0), SettleMode::ack));
+}
+
+class UnknownLease : public FourNodes {
+ protected:
+  Errc ack_at_owner() {
+    const ReceiptHandle handle{PartitionId(0), Offset(0), 17};
+    return on(2, broker(2).settle(topic.name, topic.incarnation, handle, {})).error().code();
+  }
+};
+
+TEST_F(UnknownLease, OwnerLacksAFollower_ItIsGone) {
+  create({"n2", "n3", "n4"});
+  machine(4).kill(sim::Machine::Kill::power_cut);
+  sim.run_for(5s);
+  EXPECT_EQ(ack_at_owner(), Errc::gone);
+}
+
+TEST_F(UnknownLease, OwnerLacksALeader_ItIsGone) {
+  create({"n2", "n4"});
+  for (const int node : {1, 3}) machine(node).kill(sim::Machine::Kill::power_cut);
+  sim.run_for(10s);
+  ASSERT_FALSE(on(2, broker(2).catch_up()));
+  EXPECT_EQ(ack_at_owner(), Errc::gone);
 }
 
 TEST_F(RunningJob, LeasesOfAnOwnerThatWasCutOff_DoNotReturnWithIt) {

@@ -15,6 +15,18 @@ std::string describe(const Settlement& how) {
   return cat(how.late ? "a late " : "a ", how.mode, how.length ? " for " + show(*how.length) : "");
 }
 
+// Whether the response is from a node that is cut off, and has been replaced as the partition's
+// owner.
+bool is_from_replaced_owner(const Response& response, const std::string& topic, Place place,
+                            const std::vector<Incident>& incidents) {
+  return std::ranges::any_of(incidents, [&](const Incident& fault) {
+    const auto owned = fault.owned_until.find({topic, static_cast<unsigned>(place.partition)});
+    return fault.cause == kSilence && fault.nodes == std::set{response.via} &&
+           owned != fault.owned_until.end() && owned->second + 500ms < response.span.to &&
+           response.span.to < fault.span.to;
+  });
+}
+
 }  // namespace
 
 void Queue::accepted(const Content& content, const Response& response) {
@@ -50,6 +62,9 @@ void Queue::settled(Job& job, const Settlement& how, const Response& response) {
           : job.lease->sqs && has_lapsed && (may_die(job) || job.may_vanish);
   if (response.status != 204 && response.status != 410) {
     broken(kTrueResponse, job, response.text);
+  } else if (response.status == 410 && !has_lapsed &&
+             is_from_replaced_owner(response, name_, *job.place, judge_.incidents)) {
+    broken(kTrueResponse, job, "a replaced owner refuses a running lease: " + response.text);
   } else if (is_unknown) {
     lose_track(job.content.number, !is_ack && !job.may_vanish);
   } else if (response.status == 204 || response.unsure) {

@@ -94,6 +94,13 @@ TEST_F(QueueModel, SecondHolder_IsALostLease) {
   EXPECT_THAT(judge.violation(), HasSubstr("lease lost"));
 }
 
+TEST_F(QueueModel, ReplacedOwnerRefusesARunningLease_IsNotExcused) {
+  judge.incidents.push_back({kSilence, {now - 5s, now + 1min}, {0}, {{{"jobs", 0}, now - 3s}}});
+  begin();
+  queue.settled(*queue.open().front(), {"ack"}, response(410));
+  EXPECT_THAT(judge.violation(), HasSubstr("a replaced owner refuses a running lease"));
+}
+
 TEST_F(QueueModel, DeliveryDuringABackoff_IsEarly) {
   change([](Settings& settings) { settings.backoff = 2s; });
   begin();
