@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "cmd/narad/common/fallback.h"
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/common/interrupt.h"
 #include "cmd/narad/common/operator.h"
@@ -15,18 +16,12 @@ namespace {
 constexpr Nanos kBackupLineInterval = std::chrono::milliseconds(200);
 constexpr std::size_t kBackupTextsShown = 20;
 
-Task<Result<std::string>> send_for_backup(Client& client, backup::Request request) {
-  NARAD_CO_TRY(client::Answer answer,
-               co_await client.call(request.method, std::move(request.target),
-                                    std::move(request.body), std::move(request.content_type)));
-  co_return std::move(answer.body);
-}
-
 }  // namespace
 
 BackupSession::BackupSession(Session& session)
     : session_(session),
-      context_{session.env, std::bind_front(send_for_backup, std::ref(session.client)),
+      connection_(session.login),
+      context_{session.env, std::bind_front(&BackupSession::send, this),
                session.args.duration("retry-for"), interrupt_requested} {
   defer_interrupts(kInterrupted);
   context_.notify = [this](std::string_view text) {
@@ -35,6 +30,32 @@ BackupSession::BackupSession(Session& session)
   };
   if (session.terminal.err_is_terminal())
     context_.show = [this](const backup::Progress& progress) { show(progress); };
+}
+
+Task<Result<std::string>> BackupSession::send(backup::Request request) {
+  const std::shared_ptr<ServerClient> node = other_node_;
+  Client& client = node ? node->client() : session_.client;
+  auto answer = co_await client.call(request.method, std::move(request.target),
+                                     std::move(request.body), std::move(request.content_type));
+  if (answer) co_return std::move(answer.value().body);
+  if (backup::is_temporary(answer.error()) && node == other_node_ && !is_choosing_)
+    co_await choose_node_again();
+  co_return answer.error();
+}
+
+Task<void> BackupSession::choose_node_again() {
+  is_choosing_ = true;
+  clear_line();
+  Connection chosen = connection_;
+  co_await fall_back_if_down(session_.env, session_.args, session_.terminal, chosen,
+                             ReadyFor::producing);
+  is_choosing_ = false;
+  if (chosen.server == connection_.server) co_return;
+  auto opened =
+      ServerClient::open(session_.env, chosen, client_options_of(session_.args, kBackupSession));
+  if (!opened) co_return;
+  connection_ = std::move(chosen);
+  other_node_ = std::move(opened).value();
 }
 
 void BackupSession::clear_line() {

@@ -4,6 +4,7 @@
 #include <memory>
 #include <string>
 
+#include "cmd/narad/common/server_client.h"
 #include "cmd/narad/common/session.h"
 #include "internal/operations/backup/backup_file.h"
 #include "internal/operations/backup/server.h"
@@ -30,9 +31,15 @@ class BackupSession {
   void clear_line();
 
  private:
+  // Sends the request once. If its node has failed, later requests go to another one.
+  Task<Result<std::string>> send(backup::Request request);
+  Task<void> choose_node_again();
   void show(const backup::Progress& progress);
 
   Session& session_;
+  Connection connection_;
+  std::shared_ptr<ServerClient> other_node_;  // null while the session's own client is used
+  bool is_choosing_ = false;
   backup::Context context_;
   std::string_view step_;
   Nanos shown_at_{0};

@@ -117,6 +117,18 @@ int report(Terminal& terminal, const Error& error, ExitCodeStyle exit_style) {
   return unknown ? kUnknown : 1;
 }
 
+client::ClientOptions client_options_of(const Arguments& args, const SessionOptions& options) {
+  client::ClientOptions client_options;
+  client_options.name = "narad-cli";
+  client_options.pool.idle_max = options.connections;
+  if (options.response_bytes_max != 0)
+    client_options.pool.body_bytes_max = options.response_bytes_max;
+  if (const Nanos timeout = args.duration("timeout"); timeout > Nanos(0)) {
+    client_options.timeout = std::min(timeout, kTimeoutMax);
+  }
+  return client_options;
+}
+
 int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*body)(Session&),
                 SessionOptions options) {
   if (auto named = check_named_context(args); !named) {
@@ -142,21 +154,14 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
                                  options.produces ? ReadyFor::producing : ReadyFor::requests));
   }
   Runtime runtime(runtime_options);
-  client::ClientOptions client_options;
-  client_options.name = "narad-cli";
-  client_options.pool.idle_max = options.connections;
-  if (options.response_bytes_max != 0)
-    client_options.pool.body_bytes_max = options.response_bytes_max;
-  if (const Nanos timeout = args.duration("timeout"); timeout > Nanos(0)) {
-    client_options.timeout = std::min(timeout, kTimeoutMax);
-  }
   const auto url = client::parse_server_url(connection.server);
   if (url && !url.value().tls && !args.text("cafile").empty()) {
     const Error error(Errc::invalid_argument, cat("--cafile needs an https:// server, but ",
                                                   connection.server, " does not use TLS"));
     return report(terminal, error, args.command().exit_style);
   }
-  const auto opened = ServerClient::open(runtime.env(), connection, client_options);
+  const auto opened =
+      ServerClient::open(runtime.env(), connection, client_options_of(args, options));
   if (!opened) return report(terminal, opened.error(), args.command().exit_style);
   if (const std::string warning = plaintext_login_warning(connection); !warning.empty()) {
     complain(terminal, warning);

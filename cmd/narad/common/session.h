@@ -29,6 +29,9 @@ struct SessionOptions {
   bool produces = false;  // the command avoids a node that is held for a stop or decommissioned
 };
 
+// Returns the options with which run_session() opens its client.
+client::ClientOptions client_options_of(const Arguments& args, const SessionOptions& options);
+
 // Runs `body` on a new event loop and returns its value as the exit status. If `body` fails,
 // report() prints the error and chooses the status.
 int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*body)(Session&),

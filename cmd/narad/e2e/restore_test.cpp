@@ -58,6 +58,25 @@ narad sub orders --count 6 | grep -o 'order [0-9]' | sort | xargs echo
   EXPECT_THAT(ran.out, HasSubstr("order 1 order 1 order 2 order 2 order 3 order 3"));
 }
 
+// The other nodes are paused at first, so the restore is still running at the kill.
+TEST(BackupAndRestore, NodeOfARestoreDies_AnotherNodeFinishesIt) {
+  const Ran ran =
+      run_with_own_addresses(commands_of("docs/getting-started.md", {"Start a cluster"}) + R"sh(
+seq 3 | sed 's/^/task /' | narad pub tasks --lines
+narad cluster backup saved
+narad topic rm tasks --yes
+kill -STOP ${pid[2]} ${pid[3]}
+narad cluster restore saved --topic tasks --replication-factor 2 2>said & restore=$!
+until grep -qs retrying said; do kill -0 $restore || break; sleep 0.1; done
+kill -9 ${pid[1]}
+kill -CONT ${pid[2]} ${pid[3]}
+wait $restore || { cat said; exit 1; }
+narad sub tasks --count 3 | grep -o 'task [0-9]' | sort | xargs echo
+)sh");
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_THAT(ran.out, HasSubstr("task 1 task 2 task 3"));
+}
+
 TEST(BackupAndRestore, BadFilesAndOptions_ChangeNothing) {
   const Ran ran =
       run_with_own_addresses(commands_of("docs/getting-started.md", {"Start a cluster"}) + R"sh(

@@ -366,6 +366,20 @@ TEST_F(WorkerBehindARelay, ItsNodeIsCutOffAndReplacedAsTheOwner_ItFindsTheWaitin
   EXPECT_EQ(output_of(cat(publish, "second >/dev/null; ", work, "--count 1 -- cat")), "second");
 }
 
+TEST_F(WorkerBehindARelay, FirstListedNodeIsCutOff_CommandsUseAnotherAndALoneWorkerWarns) {
+  ASSERT_TRUE(soon([&] { return can_lose_a_node(cluster_, "jobs"); }, 120s, 50ms));
+  const std::string list = cat("export NARAD_ADDR=", url(0), ',', url(1), "; ");
+  cluster_.relay().cut_off(0);
+  const auto lone = start_worker("", "true");
+  ASSERT_TRUE(soon([&] { return lone->err().find("has no leader") != std::string::npos; }, 60s));
+  const std::string add = "narad topic add new --replication-factor 2";
+  ASSERT_TRUE(soon([&] { return sh(list + add).exit.code == 0; }, 60s, 100ms));
+  EXPECT_THAT(sh(list + "narad pub new 1; narad work new --count 1 -- narad pub new 2").err,
+              AllOf(HasSubstr("has no leader; using " + url(1)), HasSubstr(": acked")));
+  cluster_.node(1).kill9();
+  EXPECT_EQ(sh(list + "narad topic ls").err, "") << "a node without a leader is better than none";
+}
+
 TEST(WorkersPage, EveryCommand_Works) {
   const Ran ran = run_on_manual_cluster("docs/workers.md");
   ASSERT_EQ(ran.exit.code, 0) << ran.out << ran.err;

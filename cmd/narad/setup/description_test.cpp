@@ -129,7 +129,8 @@ TEST(GeneratedConfig, EverySettingThatMayBeSet_KeepsItsValue) {
 TEST(GeneratedProxyConfig, OnlyANodeWithAName_GetsASecondServerThatAsksTheNameServer) {
   const std::string text = haproxy_config(described({"a=f.test", "b=10.0.0.2", "c=10.0.0.3"}));
   EXPECT_NE(text.find("server a:dns f.test:7942 resolvers names"), std::string::npos);
-  EXPECT_EQ(text.find("backup"), std::string::npos);
+  EXPECT_EQ(text.find("server a:dns f.test:7942 backup"), std::string::npos);
+  EXPECT_EQ(text.find("allow-dup-ip backup"), std::string::npos);
   EXPECT_EQ(text.find("b:dns"), std::string::npos);
   EXPECT_EQ(haproxy_config(described({"a=10.0.0.1"})).find("resolvers"), std::string::npos);
 }

@@ -131,10 +131,16 @@ std::string tls_to_nodes() {
              kCommonNodeName);
 }
 
+struct ServerLines {
+  bool for_sqs = false;
+  std::string_view tracked = {};  // the backend whose checks decide; empty: its own do
+  bool are_backups = false;
+};
+
 // HAProxy asks the system for a name only once. Its own resolver keeps asking, but does not know
 // /etc/hosts or search domains. So a node with a name gets a line for each. Both lines serve
 // while they are healthy, because HAProxy uses no backup server while any other server works.
-std::string server_lines(const Description& cluster, bool for_sqs) {
+std::string server_lines(const Description& cluster, ServerLines kind) {
   constexpr std::string_view kAsksNameServer =
       " resolvers names init-addr none resolve-prefer ipv4 resolve-opts allow-dup-ip";
   std::string text;
@@ -142,9 +148,11 @@ std::string server_lines(const Description& cluster, bool for_sqs) {
     for (const NodeDescription& node : cluster.nodes) {
       if (by_dns && !needs_name_server(node)) continue;
       const std::string name = cat(node.id, by_dns ? ":dns" : "");
-      text +=
-          cat("    server ", name, ' ', for_sqs ? node.sqs().text() : node.http.text(),
-              for_sqs ? cat(" track narad_nodes/", name) : "", by_dns ? kAsksNameServer : "", '\n');
+      text += cat("    server ", name, kind.are_backups ? ":backup " : " ",
+                  kind.for_sqs ? node.sqs().text() : node.http.text(),
+                  kind.are_backups ? " backup no-check" : "",
+                  kind.tracked.empty() ? "" : cat(" track ", kind.tracked, '/', name),
+                  by_dns ? kAsksNameServer : "", '\n');
     }
   }
   return text;
@@ -182,7 +190,10 @@ frontend narad_sqs
 
 backend narad_sqs_nodes
     balance roundrobin
-    default-server init-addr libc,none on-marked-down shutdown-sessions )", tls_to_nodes(), "\n", server_lines(cluster, true));
+    option allbackups
+    default-server init-addr libc,none on-marked-down shutdown-sessions )", tls_to_nodes(), "\n",
+    server_lines(cluster, {.for_sqs = true, .tracked = "narad_nodes"}),
+    server_lines(cluster, {.for_sqs = true, .tracked = "narad_ready", .are_backups = true}));
 }
 
 std::string node_config(const Description& cluster, const NodeDescription& node) {
@@ -219,6 +230,9 @@ R"(    "admin_password_file": "/etc/narad/admin-password",
 std::string haproxy_config(const Description& cluster) {
   const auto poll = parse_duration(settings_of(cluster)["http.max_consume_wait"]);
   const auto minutes = 1 + std::chrono::ceil<std::chrono::minutes>(std::max<Nanos>(poll ? poll.value() : Nanos(0), Nanos(1))).count();
+  const std::string checked_servers = cat(
+"    default-server check check-sni ", kCommonNodeName, R"( inter 1s fastinter 250ms fall 2 rise 1 on-marked-down shutdown-sessions
+    default-server init-addr libc,none )", tls_to_nodes(), "\n", server_lines(cluster, {}));
   std::string text = cat(
 R"(# HAProxy 2.4 or later in front of a Narad cluster. Keep narad-proxy.pem and narad-ca.pem beside this file.
 global
@@ -268,8 +282,16 @@ backend narad_nodes
     option httpchk GET /readyz?for=proxy
     # Such a node finishes its requests. The requests of a node that does not respond are ended.
     http-check expect status 200 error-status L7OKC
-    default-server check check-sni )", kCommonNodeName, R"( inter 1s fastinter 250ms fall 2 rise 1 on-marked-down shutdown-sessions
-    default-server init-addr libc,none )", tls_to_nodes(), "\n", server_lines(cluster, false));
+    # A node without a leader may be cut off from the others.
+    http-check expect ! string '"no_leader":true' error-status L7OKC
+)", checked_servers, R"(    # While no node has a leader, all ready nodes serve, because they still accept messages.
+    option allbackups
+)", server_lines(cluster, {.tracked = "narad_ready", .are_backups = true}), R"(
+# This backend gets no requests. Its checks are those of the backup servers.
+backend narad_ready
+    option httpchk GET /readyz?for=proxy
+    http-check expect status 200 error-status L7OKC
+)", checked_servers);
   if (std::ranges::any_of(cluster.nodes, needs_name_server)) text += R"(
 # The :dns servers find the nodes whose names could not be resolved at the start, or have new addresses.
 resolvers names

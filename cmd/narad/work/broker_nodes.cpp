@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "cmd/narad/common/fallback.h"
 #include "pkg/base/text.h"
 #include "pkg/client/server_url.h"
 
@@ -45,7 +46,7 @@ Result<std::unique_ptr<BrokerNodes>> BrokerNodes::open(const Session& s,
     const std::string warning = plaintext_login_warning(connection);
     if (!warning.empty() && connection.server != s.login.server) complain(s.terminal, warning);
     NARAD_TRY(auto node, ServerClient::open(s.env, connection, options));
-    nodes->nodes_.push_back({std::move(node)});
+    nodes->nodes_.push_back({connection.server, std::move(node)});
   }
   return nodes;
 }
@@ -123,6 +124,22 @@ Task<bool> BrokerNodes::leave_outdated_node(Ask ask) {
     if (ask == Ask::one_other_node) break;
   }
   co_return false;
+}
+
+Task<Result<void>> BrokerNodes::leave_node_without_leader() {
+  const std::size_t first = current_;
+  const auto ask = [this, first](std::size_t i) {
+    return ask_state(nodes_[(first + i) % nodes_.size()].server->client(), ReadyFor::requests);
+  };
+  const NodeChoice choice = co_await choose_node(env_, nodes_.size(), ask);
+  if (choice.state_of_first != NodeState::no_leader) co_return ok();
+  if (choice.state != NodeState::ready) {
+    co_return Error(Errc::unavailable,
+                    cat(nodes_[first].url, " has no leader, so it may be cut off from the nodes ",
+                        "that have the jobs"));
+  }
+  current_ = (first + choice.index) % nodes_.size();
+  co_return ok();
 }
 
 }  // namespace narad::cli::work

@@ -23,9 +23,11 @@ class BrokerNodes final : public JobSource {
   Task<Result<void>> settle(client::AckMode mode, std::string handle, client::SettleOptions options,
                             Nanos timeout) override;
   Task<bool> leave_outdated_node(Ask ask) override;
+  Task<Result<void>> leave_node_without_leader() override;
 
  private:
   struct Node {
+    std::string url;
     std::unique_ptr<ServerClient> server;
     Nanos avoided_until{0};  // it has not responded
   };

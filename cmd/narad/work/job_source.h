@@ -22,6 +22,8 @@ class JobSource {
   // Changes to another node if that knows a later owner of a partition, and returns whether it has.
   // A node that is cut off keeps serving the partitions that it has lost, without any error.
   virtual Task<bool> leave_outdated_node(Ask ask) = 0;
+  // Changes to a node that has a leader, if its own has none. Fails if it finds no such node.
+  virtual Task<Result<void>> leave_node_without_leader() = 0;
 };
 
 }  // namespace narad::cli::work

@@ -121,8 +121,11 @@ Task<Result<void>> Worker::read_topic() {
 // It runs while all places are busy too, because an outdated node grants renewals that do not
 // count.
 Task<void> Worker::watch_node() {
-  for (;;) {
+  for (bool had_leader = true;;) {
     co_await sleep_for(env_, kNodeCheckEvery);
+    const Result<void> left = co_await source_.leave_node_without_leader();
+    if (!left && had_leader) log_(cat("warning: ", left.error().text()));
+    had_leader = static_cast<bool>(left);
     (void)co_await source_.leave_outdated_node(JobSource::Ask::one_other_node);
   }
 }

@@ -88,6 +88,7 @@ class QueueModel final : public JobSource, public JobRunner {
   }
 
   Task<bool> leave_outdated_node(Ask) override { co_return std::exchange(is_outdated, false); }
+  Task<Result<void>> leave_node_without_leader() override { co_return ok(); }
 
   Task<Result<void>> check_ready() override {
     co_return is_listening ? Result<void>(ok()) : Error(Errc::unavailable, "nothing listens");

@@ -26,6 +26,9 @@ Task<http::Response> readyz(Context& context, http::Request request) {
     // The node stays ready despite these problems. Taking it out of service for a full disk would
     // keep consumers from emptying the disk.
     w.begin_object().member("status", "ready");
+    // The node may be cut off, so clients and proxies prefer another. The generated haproxy.cfg
+    // searches for these bytes.
+    if (context.options.lacks_leader && context.options.lacks_leader()) w.member("no_leader", true);
     if (!readiness.waiting_for.empty()) {
       w.key("troubles").begin_array();
       for (const std::string& trouble : readiness.waiting_for) w.value(trouble);

@@ -62,6 +62,7 @@ struct Options {
   messages::Consumers* consumers = nullptr;  // outlives the Api; null: their list responds 503
   bool has_store = false;                    // tiering.store is set
   std::function<std::string()> answer_proxy = {};  // see broker::Drain; may be empty
+  std::function<bool()> lacks_leader = {};  // for longer than an election takes; may be empty
   // sqs::check_imported_attribute(); null: an import stores every attribute
   Result<void> (*check_queue_attribute)(const Topic&, const std::string& name,
                                         const std::string& value) = nullptr;
