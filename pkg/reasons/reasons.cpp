@@ -8,10 +8,10 @@
 namespace narad::reasons {
 namespace {
 
-constexpr std::array kSent{kNothingChanged, kTopicNotFound,     kRecord,         kFeatureLevel,
-                           kLevelRising,    kPurgeIncomplete,   kRedriveRunning, kDataMissing,
-                           kObjectStore,    kDeduplicationFull, kTopicFull,      kCompleteButFull,
-                           kTopicProtected};
+constexpr std::array kSent{
+    kNothingChanged,  kTopicNotFound,   kRecord,         kFeatureLevel, kLevelRising,
+    kPurgeIncomplete, kRedriveRunning,  kDataMissing,    kObjectStore,  kDeduplicationFull,
+    kTopicFull,       kCompleteButFull, kTopicProtected, kNoRoom};
 
 }  // namespace
 

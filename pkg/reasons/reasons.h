@@ -33,6 +33,8 @@ inline constexpr ErrorReason kTopicProtected{"topic_protected"};
 // Only between nodes: a follower has no space for records from before the caller's epoch, and its
 // process knows that its log has every record that was committed while it was in sync.
 inline constexpr ErrorReason kCompleteButFull{"complete_but_full"};
+// A commit was refused, without effect, because a disk is nearly full. A smaller one may fit.
+inline constexpr ErrorReason kNoRoom{"no_room"};
 
 inline constexpr const char* kHeader = "X-Narad-Reason";
 

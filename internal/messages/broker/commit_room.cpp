@@ -1,47 +1,65 @@
 #include "internal/messages/broker/commit_room.h"
 
+#include <algorithm>
+#include <utility>
+
 #include "internal/core/model/messages/attributes.h"
-#include "pkg/base/text.h"
+#include "internal/core/model/topics/topic.h"
+#include "internal/storage/partitions/follower_room.h"
+#include "internal/storage/partitions/partitions.h"
 #include "pkg/env/blocking.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::broker {
 namespace {
 
-// Other owners may be writing to the same disks.
-constexpr std::uint64_t kConcurrentBatches = 8;
 // Deleted topics stay in the map until it has this many.
 constexpr std::size_t kTopicsMax = 100'000;
 
 struct Volume {
   std::uint64_t id;
-  DiskSpace space;
+  DiskRoom disk;
 };
 
-// Their sender halves a batch that is refused.
-bool are_dead_letters(const CommitBatch& batch) {
-  if (batch.origin != OriginId(0) || batch.records.empty()) return false;
+CommitStep step_of(const CommitBatch& batch, const Topic& topic) {
+  if (batch.origin != OriginId(0) || batch.records.empty()) return CommitStep::produce;
   const std::string& encoded = batch.records.front().message->attributes;
-  return !encoded.empty() && !is_returned(encoded) && !decode_attributes(encoded).origins.empty();
+  if (!encoded.empty() && is_returned(encoded)) return CommitStep::redrive;
+  if (!encoded.empty() && !decode_attributes(encoded).origins.empty())
+    return CommitStep::dead_letter;
+  if (!topic.parent.empty()) return CommitStep::copy_to_child;
+  // Only the producers of a topic with a window pass no WAL.
+  return topic.ordering.deduplicates() ? CommitStep::produce : CommitStep::redrive;
+}
+
+Error no_room(std::string why) {
+  return Error(Errc::unavailable, std::move(why)).with_reason(reasons::kNoRoom);
 }
 
 }  // namespace
 
-CommitRoom::Claim::Claim(CommitRoom& room, const CommitBatch& batch)
+// A batch that comes straight from a producer cannot be halved.
+CommitRoom::Claim::Claim(CommitRoom& room, const CommitBatch& batch, const Topic& topic)
     : room_(room),
       claimed_(room.claimed_),
-      is_single_(batch.records.size() == 1),
-      can_shrink_(are_dead_letters(batch)) {
+      step_(step_of(batch, topic)),
+      can_shrink_(batch.records.size() > 1 &&
+                  (step_ != CommitStep::produce || batch.origin != OriginId(0))) {
   for (const CommitRecord& record : batch.records) bytes_ += record.message->bytes();
 }
+
+RoomDemand CommitRoom::Claim::demand() const { return {step_, bytes_, can_shrink_, *claimed_}; }
 
 void CommitRoom::Claim::count() {
   counted_ = bytes_;
   *claimed_ += counted_;
 }
 
-bool CommitRoom::Claim::is_known_to_fit(const std::string& directory) {
+bool CommitRoom::Claim::is_known_to_fit(const storage::OpenPartition& partition) {
   if (bytes_ == 0) return true;
-  const auto volume = room_.volumes_.find(parent_path(directory));
+  const auto* followers = dynamic_cast<const storage::FollowerRoom*>(partition.role.get());
+  if (followers != nullptr && !followers->is_known_to_fit(demand())) return false;
+  const auto volume = room_.volumes_.find(parent_path(partition.directory));
   if (volume == room_.volumes_.end() ||
       !room_.gauges_[volume->second].admit(bytes_, room_.env_.clock.mono()))
     return false;
@@ -49,33 +67,32 @@ bool CommitRoom::Claim::is_known_to_fit(const std::string& directory) {
   return true;
 }
 
-Task<Result<void>> CommitRoom::Claim::measure(std::string directory) {
-  auto job = [&fs = room_.env_.fs, directory]() -> Result<Volume> {
+Task<Result<void>> CommitRoom::Claim::measure(std::shared_ptr<storage::OpenPartition> partition) {
+  const auto followers = std::dynamic_pointer_cast<storage::FollowerRoom>(partition->role);
+  if (followers && !followers->is_known_to_fit(demand())) co_await followers->ask_for_room();
+  auto job = [&fs = room_.env_.fs, directory = partition->directory]() -> Result<Volume> {
     NARAD_TRY(const FileStat stat, fs.stat(directory));
     NARAD_TRY(const DiskSpace space, fs.space(directory));
-    return Volume{stat.volume, space};
+    return Volume{stat.volume, {space.total, space.available}};
   };
   const auto volume = co_await blocking(room_.env_, "room for a commit", std::move(job));
   if (!volume) co_return ok();  // the commit reports a failing disk
   if (room_.volumes_.size() >= kTopicsMax) room_.volumes_.clear();
-  room_.volumes_[parent_path(directory)] = volume.value().id;
+  room_.volumes_[parent_path(partition->directory)] = volume.value().id;
 
-  const auto [total, available] =
-      std::pair(volume.value().space.total, volume.value().space.available);
-  const std::uint64_t kept = kept_for_freeing(total);
-  const std::uint64_t spare = available - std::min(available, kept + *claimed_);
-  // Producers can fill the disk down to kept_free_bytes(). A batch that keeps its size must still
-  // pass then, because its source cannot be freed before that.
-  const std::uint64_t needed =
-      std::min(is_single_ ? bytes_ : kConcurrentBatches * bytes_,
-               can_shrink_ ? UINT64_MAX : (kept_free_bytes(total) - kept) / 2);
-  room_.gauges_[volume.value().id].note(spare - std::min(spare, needed), room_.env_.clock.mono());
-  if (spare < needed) {
-    co_return Error(Errc::unavailable,
-                    cat("the disk of ", directory, " is nearly full: ", format_bytes(available),
-                        " are left, and this commit needs ", format_bytes(needed), " besides the ",
-                        format_bytes(kept), " that are kept for freeing"));
+  const DiskRoom disk = volume.value().disk;
+  const RoomDemand wanted = demand();
+  // The gauge admits commits of every step.
+  const std::uint64_t taken = RoomDemand{CommitStep::produce}.kept(disk) + wanted.needed();
+  room_.gauges_[volume.value().id].note(disk.available - std::min(disk.available, taken),
+                                        room_.env_.clock.mono());
+  if (!wanted.fits(disk)) {
+    const Error refusal = no_room(wanted.shortage(partition->directory, disk));
+    if (partition->role && is_short_of_room(disk)) partition->role->seek_room(refusal);
+    co_return refusal;
   }
+  if (auto why = followers ? followers->shortage(wanted) : std::nullopt)
+    co_return no_room(std::move(*why));
   count();
   co_return ok();
 }

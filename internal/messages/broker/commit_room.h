@@ -1,17 +1,26 @@
 #pragma once
 // CommitRoom keeps commits out of the disk space that freeing needs to copy stragglers. The rule of
 // the ingress WAL cannot: copies to children, dead letters and redrives pass no WAL, and a
-// partition may be on another volume. Runs on the node's loop.
+// partition may be on another volume or node. Runs on the node's loop.
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <string>
 #include <unordered_map>
 
+#include "internal/core/model/disks/room_demand.h"
 #include "internal/core/model/messages/message.h"
 #include "internal/messages/broker/space_gauge.h"
 #include "pkg/async/task.h"
 #include "pkg/env/env.h"
+
+namespace narad {
+struct Topic;
+}
+
+namespace narad::storage {
+struct OpenPartition;
+}
 
 namespace narad::broker {
 
@@ -22,21 +31,23 @@ class CommitRoom {
   // Counts the bytes of a commit until they are on the disk.
   class Claim {
    public:
-    Claim(CommitRoom& room, const CommitBatch& batch);
+    Claim(CommitRoom& room, const CommitBatch& batch, const Topic& topic);
     ~Claim() { *claimed_ -= counted_; }
     Claim(const Claim&) = delete;
 
-    // Whether a recent measurement shows enough room for a partition in `directory`.
-    bool is_known_to_fit(const std::string& directory);
-    // Fails with unavailable if there is too little. A smaller batch may then fit.
-    Task<Result<void>> measure(std::string directory);
+    // Whether recent measurements show enough room on the partition's replicas.
+    bool is_known_to_fit(const storage::OpenPartition& partition);
+    // Fails with unavailable and reasons::kNoRoom unless this node and enough followers have room.
+    Task<Result<void>> measure(std::shared_ptr<storage::OpenPartition> partition);
 
    private:
+    RoomDemand demand() const;
     void count();
 
     CommitRoom& room_;
     const std::shared_ptr<std::uint64_t> claimed_;
-    const bool is_single_, can_shrink_;
+    const CommitStep step_;
+    const bool can_shrink_;
     std::uint64_t bytes_ = 0, counted_ = 0;
   };
 

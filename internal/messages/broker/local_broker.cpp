@@ -419,12 +419,10 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
-  CommitRoom::Claim claim(room_, batch);
-  if (feature_level() >= kStragglersFeatureLevel && !claim.is_known_to_fit(pin->directory)) {
-    if (const Result<void> room = co_await claim.measure(pin->directory); !room) {
-      if (pin->role) pin->role->seek_room(room.error());
-      co_return room.error();
-    }
+  NARAD_CO_TRY(const auto target, row(id.topic, batch.incarnation));
+  CommitRoom::Claim claim(room_, batch, target->topic);
+  if (feature_level() >= kStragglersFeatureLevel && !claim.is_known_to_fit(*pin.shared())) {
+    NARAD_CO_TRY(co_await claim.measure(pin.shared()));
   }
   // Nothing may suspend until the batch is queued: a deletion waits only for queued batches.
   metastore_.view()->deletions.drop_covered(batch);

@@ -7,6 +7,7 @@
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::dispatch {
 
@@ -39,6 +40,8 @@ struct Dispatcher::State {
   bool stopping = false;
   std::size_t sending = 0;
   std::string read_error;
+  std::string send_error;    // the last one, with its partition
+  Nanos send_error_ends{0};  // a dead owner causes no errors, so the last one may be unrelated
   std::map<std::string, std::string> gone_errors;  // topic -> why its deletion is unconfirmed
   Nanos read_again{0};                             // after an error
   Nanos report_again{0};
@@ -116,6 +119,8 @@ std::string Dispatcher::trouble() const {
   if (!state_->read_error.empty()) return state_->read_error;
   if (!state_->plan) return {};
   std::string trouble = state_->plan->trouble(state_->env.clock.mono());
+  if (!trouble.empty() && state_->env.clock.mono() < state_->send_error_ends)
+    trouble += cat("; the last error was at ", state_->send_error);
   if (trouble.empty() && !state_->gone_errors.empty()) {
     trouble = state_->gone_errors.begin()->second;
   }
@@ -235,17 +240,21 @@ Task<void> Dispatcher::State::send(Send next) {
   const bool in_time = outcome && now - sent_at <= o.deadline;
   const bool committed = in_time && outcome->has_value();
   BatchResult result = BatchResult::committed;
+  std::string why;
   if (!committed) {
     const bool frozen = target.route(to, incarnation).frozen;
     const bool overloaded =
         !outcome || now - sent_at >= o.deadline || outcome->error().code() == Errc::busy;
-    result = frozen       ? BatchResult::blocked
-             : overloaded ? BatchResult::overloaded
-                          : BatchResult::failed;
+    result = frozen                                   ? BatchResult::blocked
+             : overloaded                             ? BatchResult::overloaded
+             : outcome->error().has(reasons::kNoRoom) ? BatchResult::no_room
+                                                      : BatchResult::failed;
+    why = outcome && !*outcome ? outcome->error().text() : "no answer in time";
+    send_error = cat(to_string(to), ": ", why);
+    send_error_ends = now + o.deadline;
   }
   const HealthChange change = plan->on_result(id, result, now);
   if (change == HealthChange::began_failing) {
-    const std::string why = outcome && !*outcome ? outcome->error().text() : "no answer in time";
     // Operator: Commits have failed for a second. The records wait in this node's WAL, or are
     // [rerouted](guarantees.md#order). Check the partition's owner and its disk.
     NARAD_LOG_WARN(env.log, "a partition takes no records; trying again",

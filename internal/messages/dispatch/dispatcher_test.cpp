@@ -171,6 +171,17 @@ TEST_F(DispatcherTest, CLI_4_RefusingPartition_IsTriedEachSecondThenItsRecordsAr
   run(check_refusal);
 }
 
+Task<void> check_trouble_of_refusals(Env& env, Node& node) {
+  for (TestPartition& p : node.world.partitions) p.refuses = true;
+  node.source.add(0);
+  co_await sleep_for(env, 10s);
+  EXPECT_THAT(node.dispatcher.trouble(), HasSubstr("; the last error was at t/"));
+}
+
+TEST_F(DispatcherTest, EveryPartitionRefuses_TheTroubleNamesTheLastError) {
+  run(check_trouble_of_refusals);
+}
+
 Task<void> check_no_sibling(Env& env, Node& node) {
   for (TestPartition& p : node.world.partitions) p.owner = OwnerState::dead;
   node.source.add(0);

@@ -391,6 +391,7 @@ HealthChange Plan::on_result(BatchId id, BatchResult result, Nanos now) {
   in_flight_bytes_ -= batch.bytes;
   pins_.erase(pins_.find(batch.entries.front().sequence));
   HealthChange change = HealthChange::none;
+  to.lacks_room = result == BatchResult::no_room;
   if (result == BatchResult::committed) {
     const std::size_t records = batch.entries.size();
     (&home == &to ? stats_.committed : stats_.rerouted) += records;
@@ -401,6 +402,9 @@ HealthChange Plan::on_result(BatchId id, BatchResult result, Nanos now) {
     home.overloaded = false;
     if (home.batch_bytes_max && now - batch.sent_at < options_.grace)
       home.batch_bytes_max = std::min(2 * *home.batch_bytes_max, options_.batch_bytes_max);
+  } else if (to.lacks_room && batch.entries.size() > 1) {
+    put_back(home, std::move(batch.entries));
+    home.batch_bytes_max = batch.bytes / 2;
   } else if (is_due_to_load(batch, result, now)) {
     ++stats_.failed_batches;
     put_back(home, std::move(batch.entries));
@@ -537,6 +541,7 @@ Backlog Plan::backlog(Nanos now) const {
     waiting.records += records;
     waiting.bytes = home.bytes - waiting.records * kRecordOverheadBytes;
     waiting.stalled = home.waited(now) >= options_.stalled_after;
+    waiting.lacks_room = home.lacks_room;
   };
   for (const auto& [id, slot] : slots_) {
     if (slot.pin) count(slot, *slot.pin, slot.queue.size() + slot.unread);

@@ -122,6 +122,7 @@ enum class BatchResult : std::uint8_t {
   failed,      // refused or lost: the records may or may not be committed
   blocked,     // like failed, but expected for a moment because the partition is frozen
   overloaded,  // like failed, but the owner has not answered in time, or its queue is full
+  no_room,     // refused, because a disk is nearly full; a smaller batch may fit
 };
 // A change in a destination's health that is worth logging. A blocked batch, or a failure that has
 // lasted less than PlanOptions::retry, is not one.
@@ -286,10 +287,13 @@ class Plan {
     // The homes to make ready when `lane` becomes free. May include this slot, and slots that have
     // since been removed.
     std::set<std::uint64_t> lane_waiters;
-    // Limits this home's batches after an overload. Doubles with each batch that succeeds quickly.
+    // Limits this home's batches after an overload or a lack of room. Doubles with each batch that
+    // succeeds quickly.
     std::optional<std::uint64_t> batch_bytes_max;
     // A failure was attributed to load, and no record has been dispatched since.
     bool overloaded = false;
+    // The last batch to this partition was refused for lack of room.
+    bool lacks_room = false;
 
     bool has_records() const { return !queue.empty() || unread != 0; }  // not in flight
     bool awaits_retry() const { return timer && !resting; }

@@ -841,6 +841,18 @@ TEST_F(PlanTest, ReplicatedHomeIsOverloaded_ItGetsSmallBatchesThatGrowAgain) {
   EXPECT_TRUE(act(now_).at(0).batch.rerouted);
 }
 
+TEST_F(PlanTest, HomeLacksRoom_BatchesAreHalvedAndOnlyOneRecordFails) {
+  offer("t", std::vector<std::uint32_t>(8, 0), OriginId(1), 8'000);
+  for (const std::size_t records : {8u, 4u, 2u, 1u}) {
+    EXPECT_EQ(plan().stats().failing, 0u);
+    const Send send = act(now_).at(0);
+    EXPECT_EQ(send.batch.records.size(), records);
+    done(send, BatchResult::no_room);
+  }
+  EXPECT_TRUE(act(now_).empty());
+  EXPECT_TRUE(plan().backlog(now_).homes.begin()->second.lacks_room);
+}
+
 TEST_F(PlanTest, ReplicatedHomeRefusesASlowBatch_ItsNextOwnerIsAwaitedBriefly) {
   routes.replicated = true;
   offer("t", {0, 0});

@@ -448,7 +448,9 @@ Task<Result<void>> Cursor::store(Offset next) {
 // An owner stores all new ids of a commit or none. It must not store a prefix: the cursor would
 // repeat that with the rest until its ids had expired, and the child would get it twice.
 bool Cursor::shorten_batch(const Error& refusal) {
-  if (!refusal.has(reasons::kDeduplicationFull) || !batch_ || batch_->records() <= 1) return false;
+  const bool is_too_large =
+      refusal.has(reasons::kDeduplicationFull) || refusal.has(reasons::kNoRoom);
+  if (!is_too_large || !batch_ || batch_->records() <= 1) return false;
   limits_.records = batch_->records() / 2;
   batch_.reset();
   memory_.shrink_to(0);

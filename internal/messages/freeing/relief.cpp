@@ -367,7 +367,14 @@ Task<Result<void>> Relief::make_room(std::string topic, Error refusal) {
     if (!has_freed()) hopeless_until_ = env_.clock.mono() + kReliefTick;
   }
   if (has_freed()) co_return ok();
-  if (finished_.kept > 0 && finished_.kept >= finished_.held) {
+  const std::uint64_t finished = finished_.kept + finished_.held;
+  if (finished == 0) co_return refusal;
+  const auto wal = std::ranges::find(volumes_, true, &Volume::has_wal);
+  if (wal != volumes_.end() && finished < wal->space.total / 1000) {
+    co_return refusal.with_text(
+        cat(refusal.text(), "; unfinished messages or other files fill it"));
+  }
+  if (finished_.kept >= finished_.held) {
     // A producer may have no right to know of other topics.
     const bool own = finished_.topic == topic;
     co_return refusal.with_text(
@@ -376,7 +383,6 @@ Task<Result<void>> Relief::make_room(std::string topic, Error refusal) {
             own ? topic : "TOPIC", " --keep-acked 1h`",
             own ? "" : " for the topics that `narad cluster doctor` names"));
   }
-  if (finished_.held == 0) co_return refusal;
   co_return refusal.with_text(cat(refusal.text(), "; acked messages take ",
                                   format_bytes(finished_.held), " of it",
                                   why_held(finished_.obstacle, finished_.held_in, topic)));

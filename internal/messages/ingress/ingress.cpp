@@ -85,7 +85,9 @@ std::optional<Error> Ingress::Impl::refusal_for_home(const Message& message) con
   if (waiting == nullptr || !waiting->stalled) return std::nullopt;
   return Error(Errc::unavailable,
                cat("partition ", to_string(TopicPartition{message.topic, message.partition}),
-                   " takes no records and ", waiting->records,
+                   " takes no records",
+                   waiting->lacks_room ? " because a disk that stores it is nearly full," : "",
+                   " and ", waiting->records,
                    " are waiting for it on this node, where stalled partitions fill half of the "
                    "ingress WAL's capacity; retry later or on another node"));
 }

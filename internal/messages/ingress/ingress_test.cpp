@@ -546,6 +546,21 @@ Task<void> accept_for_a_stalled_partition(Env& env, Ingress& ingress) {
   co_await sleep_for(env, 2s);
 }
 
+Task<void> check_refusal_names_the_disk(Env&, Ingress& ingress) {
+  EXPECT_TRUE(co_await ingress.accept_batch(messages(5, 10)));
+  Backlog backlog;
+  backlog.end = ingress.durable_end();
+  backlog.homes[{Incarnation(7), PartitionId(1), "orders"}] = {
+      .from = Sequence(1), .records = 5, .bytes = 1ULL << 40U, .stalled = true, .lacks_room = true};
+  ingress.set_backlog(std::move(backlog));
+  const auto refused = co_await ingress.accept_batch(messages(1, 10));
+  EXPECT_THAT(refused ? "" : refused.error().text(), ::testing::HasSubstr("is nearly full"));
+}
+
+TEST_F(IngressTest, PartitionIsStalledForLackOfRoom_TheRefusalSaysSo) {
+  with_ingress(check_refusal_names_the_disk);
+}
+
 TEST_F(IngressTest, WaitingRecordsCutOffAfterACrash_RefuseTheStart) {
   with_ingress(accept_for_a_stalled_partition);
   kill(sim::Machine::Kill::power_cut);

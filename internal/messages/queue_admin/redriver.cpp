@@ -10,6 +10,7 @@
 #include "internal/security/rates.h"
 #include "pkg/base/shorten.h"
 #include "pkg/metrics/registry.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::queue_admin {
 namespace {
@@ -68,7 +69,8 @@ struct Redriver::Step {
   const Redrive& redrive;  // in `row`
   metastore::AdvanceRedrive report;
   SkippedRecords& skipped;
-  Nanos& paced_until;  // the rate has been used up until then
+  Nanos& paced_until;               // the rate has been used up until then
+  const std::uint32_t records_max;  // that it may move
   std::map<TopicPartition, Part> parts = {};
   std::uint64_t bytes = 0;  // of the parts
   RedriveTally staying = {};
@@ -122,6 +124,7 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
   bool some_stayed = false;
   SkippedRecords skipped;
   Nanos paced_until = env_.clock.mono();
+  std::uint32_t records_max = kRedriveBatchMax;  // lower while the target's disks are nearly full
   for (Nanos pause = kRedrivePauseMin;;) {
     const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(topic);
     const bool same_topic = row && row->topic.incarnation == incarnation;
@@ -133,25 +136,28 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
       continue;
     }
     skipped.follow(*redrive);
-    Step step{row,
-              *redrive,
-              {topic, incarnation, redrive->id, redrive->steps, redrive->next},
-              skipped,
-              paced_until};
+    Step step{
+        row,     *redrive,    {topic, incarnation, redrive->id, redrive->steps, redrive->next},
+        skipped, paced_until, std::min(records_max, redrive_batch_size(*redrive))};
     step.looks_ahead = some_stayed;
     const Result<void> taken = co_await take_step(step);
     if (step.consumers) std::exchange(step.consumers, nullptr)->revoke(step.held);
     some_stayed = step.report.tally.refused + step.report.tally.skipped > 0;
     skipped.to = std::max(skipped.to, step.report.next);
     const std::uint64_t moved = step.report.tally.moved;
-    if (!taken) step.report.problem = stored_text(taken.error().text());
+    const auto held = static_cast<std::uint32_t>(step.held.leases.size());
+    const bool shrinks = !taken && taken.error().has(reasons::kNoRoom) && step.records_max > 1;
+    if (taken) records_max = std::min<std::uint32_t>(2 * records_max, kRedriveBatchMax);
+    if (shrinks) records_max = std::max(std::min(held, step.records_max) / 2, 1U);
+    if (!taken && !shrinks) step.report.problem = stored_text(taken.error().text());
     // The report of a departing owner would take the step number from that of its successor.
-    const bool has_new_problem = !taken && taken.error().code() != Errc::not_owner &&
+    const bool has_new_problem = !taken && !shrinks && taken.error().code() != Errc::not_owner &&
                                  step.report.problem != redrive->problem;
     if (taken || moved > 0 || step.report.failed || has_new_problem) {
       co_await report(std::move(step.report));
     }
     step.guard.reset();
+    if (shrinks) continue;
     pause = taken ? kRedrivePauseMin : std::min(2 * pause, kRedrivePauseMax);
     if (!taken) co_await sleep_for(env_, pause);
   }
@@ -167,7 +173,7 @@ Task<Result<void>> Redriver::take_step(Step& step) {
   }
 
   const bool rate_limited = uses_.rates && uses_.rates->limited() && !redrive.order.user.empty();
-  PeekRange range{redrive.next, step.looks_ahead ? kRedriveBatchMax : redrive_batch_size(redrive)};
+  PeekRange range{redrive.next, step.looks_ahead ? kRedriveBatchMax : step.records_max};
   range.filter = redrive.order.filter;
   if (rate_limited) {
     co_await wait_for_rate_limits(step);
@@ -251,7 +257,7 @@ Task<Result<void>> Redriver::sort_out(Step& step, std::vector<PeekedRecord> reco
   const metastore::ViewPtr view = uses_.metastore.view();
   NARAD_CO_TRY(check_redrive(*view, step.row->topic, step.redrive.order));
   const PartitionId partition = step.source().partition;
-  std::uint32_t room = redrive_batch_size(step.redrive);
+  std::uint32_t room = step.records_max;
   std::set<std::string> skipped_keys;
   const delivery::MayPass may_pass = [&step](Offset offset) { return step.may_pass(offset); };
   for (PeekedRecord& peeked : records) {

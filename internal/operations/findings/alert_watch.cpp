@@ -214,7 +214,8 @@ const std::vector<AlertRule> kAlertRules = {
      0,
      5s,
      {Severity::warning, "dead_letters_stuck", "Messages cannot reach their dead-letter topic.",
-      "The node's log gives the cause. Repair that topic, or name another with narad topic edit "
+      "The node's log gives the cause. If a disk is nearly full, free space. Otherwise repair that "
+      "topic, or name another with narad topic edit "
       "TOPIC --dead-letter-topic NAME."}},
     {"NaradTopicFull",
      read_full_topics,
@@ -313,7 +314,8 @@ const std::vector<AlertRule> kAlertRules = {
      5s,
      {Severity::critical, "commits_refused",
       "Partitions refuse commits until more of their replicas respond.",
-      "Start the nodes that are down. narad cluster explain TOPIC PARTITION shows what each "
+      "Start the nodes that are down, or free space on full disks. narad cluster explain TOPIC "
+      "PARTITION shows what each "
       "replica holds."}},
     {"NaradMoveBlocked",
      sum("narad_moves_blocked", "reason"),

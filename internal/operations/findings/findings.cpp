@@ -216,7 +216,8 @@ void check_partition(const plans::LayoutTopic& topic, std::size_t index, const S
     out.add({working == 1 ? critical : warning, "missing_replicas",
              working == 1 ? "Replicated partitions have only one working replica."
                           : "Partitions have fewer working replicas than their topics ask for.",
-             "Start the nodes that are down, or wait for running moves. narad cluster explain "
+             "Start the nodes that are down, free space on full disks, or wait for running moves. "
+             "narad cluster explain "
              "TOPIC PARTITION shows what each replica holds."},
             cat(name(), ": ", working, " of ", topic.replication_factor));
   }

@@ -175,6 +175,12 @@ TEST(Doctor, TopicsAtRisk_AreNamed) {
                   "queue_not_protected [i: Policy]"));
 }
 
+TEST(Doctor, TroubleOfAFullDisk_AsksForSpaceAndNotForARepair) {
+  Facts facts = healthy_facts();
+  facts.members[1].troubles = {"disk_fault: /d receives no partitions: it is full"};
+  EXPECT_THAT(diagnose(facts).at(0).remedy, ::testing::StartsWith("Free space"));
+}
+
 TEST(Doctor, EveryTroubleAndAlertOfANode_IsAFinding) {
   for (const auto& [trouble, finding] :
        {std::pair("restored: x", "! data_lost"),

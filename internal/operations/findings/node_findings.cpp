@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/operations/findings/alert_watch.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -15,6 +16,8 @@ constexpr Kind kOtherTrouble{Severity::warning, "node_trouble", "Nodes report tr
 constexpr Kind kDiskTrouble{
     Severity::critical, "disk_fault", "Nodes cannot use a disk or the files on it.",
     "Repair or mount it, and look up each text in the manual's page on troubleshooting."};
+constexpr Kind kFullDiskTrouble{Severity::critical, "disk_fault", "Disks are full.",
+                                "Free space or inodes on them, or enlarge them."};
 
 // By the start of the text in /readyz.
 constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
@@ -43,7 +46,7 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
       "Start that node. If it is lost for good, go on with narad cluster promote-replica --all."}},
     {"dispatch:",
      {Severity::warning, "dispatch_behind", "Accepted messages do not reach their partitions.",
-      "Start or repair the owners of those partitions."}},
+      "Start or repair the owners of those partitions, or free space on their replicas' disks."}},
     {"room:",
      {Severity::warning, "no_room", "Replicas cannot be rebuilt, because their disks lack room.",
       "Free some space, or enlarge the disks. If `finished_held` is reported too, settle the "
@@ -98,6 +101,11 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
     {"data_missing:", kDiskTrouble}};
 
 const Kind& kind_of_trouble(std::string_view trouble) {
+  if (trouble.starts_with("disk_fault:")) {
+    const std::string full = cat(": it ", disk_fault::describe(disk_fault::kFull));
+    if (trouble.ends_with(full) || trouble.find(full + ':') != std::string_view::npos)
+      return kFullDiskTrouble;
+  }
   for (const auto& [start, kind] : kTroubleKinds) {
     if (trouble.starts_with(start)) return kind;
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/replica_rules.h"
+#include "internal/core/model/disks/room_demand.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
@@ -221,11 +222,17 @@ void Context::log_hand_over(const TopicPartition& id, const PartitionReplica& su
 
 Task<Result<PartitionReplica>> Context::choose_successor(TopicPartition id, Row row) {
   const std::vector<MemberAnswer> answers = co_await ask_in_sync(std::move(id), row, [] {});
+  const auto has_room = [](const ReplicaState& state) {
+    return !state.space || has_ample_room({state.space->total, state.space->available});
+  };
+  const auto is_better = [&](const ReplicaState& a, const ReplicaState& b) {
+    return is_ahead(a, b) || (!is_ahead(b, a) && has_room(a) && !has_room(b));
+  };
   const MemberAnswer* best = nullptr;
   for (const MemberAnswer& answer : answers) {
     if (!answer.state || answer.state->failing) continue;
     if (row->used && answer.state->last_epoch == RaftIndex(0)) continue;
-    if (best == nullptr || is_ahead(*answer.state, *best->state)) best = &answer;
+    if (best == nullptr || is_better(*answer.state, *best->state)) best = &answer;
   }
   if (best == nullptr) co_return Error(Errc::unavailable, "no in-sync follower can take over");
   co_return best->replica;

@@ -86,6 +86,14 @@ struct Row {
   const Assignment* operator->() const { return assignment; }
 };
 
+// What a follower has last reported about its volume.
+struct SpaceReport {
+  ReplicaSpace space;
+  Nanos at{0};  // monotonic
+};
+// After this time, other owners may have filled that volume.
+inline constexpr Nanos kSpaceReportLasts = std::chrono::seconds(1);
+
 // How far the orderly stop of this node has got.
 enum class Stop : std::uint8_t {
   none,
@@ -167,7 +175,8 @@ class Context {
                                std::string why);
   void log_hand_over(const TopicPartition& id, const PartitionReplica& successor,
                      std::string_view why);
-  // Returns the healthy member that is furthest ahead. Fails if there is none.
+  // Returns the healthy member that is furthest ahead, if possible one with ample room. Fails if
+  // there is none.
   Task<Result<PartitionReplica>> choose_successor(TopicPartition id, Row row);
   // Hands the partition over to that member. Calls `proposing` before the change can take effect.
   Task<Result<void>> resign(
@@ -204,6 +213,8 @@ class Context {
   // The partitions whose damaged consumer state this process has replaced with what was left of it,
   // until another replica has supplied the rest. Their files no longer show the damage.
   std::set<TopicPartition> lacking_acks;
+  // The last report from each disk of another node, about any partition.
+  std::map<PartitionReplica, SpaceReport> space_reports;
   // Called by hand_over() before its proposal.
   std::function<void(const TopicPartition&, Incarnation)> handing_over = [](const TopicPartition&,
                                                                             Incarnation) {};

@@ -14,6 +14,7 @@
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
+#include "pkg/env/blocking.h"
 #include "pkg/reasons/reasons.h"
 #include "pkg/seglog/new_log.h"
 
@@ -22,6 +23,15 @@ namespace {
 
 constexpr Nanos kConsumerStoreDelay = std::chrono::seconds(1);
 constexpr Nanos kLeadOverHwm = std::chrono::milliseconds(100);
+constexpr Nanos kMeasurementInterval = kSpaceReportLasts / 2;
+// Other partitions fill the volume too.
+constexpr std::uint64_t kShareOfSpareSpace = 64;
+
+std::optional<ReplicaSpace> measure_space(FileSystem& fs, const std::string& directory) {
+  const Result<DiskSpace> space = fs.space(directory);
+  if (!space) return std::nullopt;  // a write reports a failing disk
+  return ReplicaSpace{space.value().total, space.value().available};
+}
 
 // Returns null once the partition is closing.
 std::shared_ptr<FollowerRole> role_of(const storage::Pin& followed) {
@@ -174,6 +184,18 @@ bool FollowerRole::checks_expiry_below(Offset oldest) {
   return true;
 }
 
+bool FollowerRole::is_measurement_due(std::uint64_t bytes) {
+  if (env_.clock.mono() >= measurement_due_ || bytes > bytes_until_measurement_) return true;
+  bytes_until_measurement_ -= bytes;
+  return false;
+}
+
+void FollowerRole::note_space(ReplicaSpace space) {
+  space_ = space;
+  measurement_due_ = env_.clock.mono() + kMeasurementInterval;
+  bytes_until_measurement_ = DiskRoom{space.total, space.available}.spare() / kShareOfSpareSpace;
+}
+
 Task<void> FollowerRole::stop() {
   stopped_ = true;
   // A cancelled write would go on beside the next user of the files, so this waits for it first.
@@ -241,13 +263,25 @@ ReplicaState Followers::state_now(const storage::OpenPartition& replica) const {
   return state;
 }
 
+bool Followers::reports_space() const {
+  return context_.metastore.view()->feature_level >= kStragglersFeatureLevel;
+}
+
 Task<Result<ReplicaState>> Followers::state(std::string caller, ReplicaRef ref) {
   NARAD_CO_TRY(const auto lock, co_await admit(caller, ref));
   const auto guard = co_await lock->lock();
   NARAD_CO_TRY(const auto pin, co_await open(ref));
+  std::optional<ReplicaSpace> space;
+  if (pin && ref.epoch != RaftIndex(0) && reports_space()) {
+    auto job = [&fs = context_.env.fs, directory = (*pin)->directory] {
+      return measure_space(fs, directory);
+    };
+    space = co_await blocking(context_.env, "follower space", std::move(job));
+  }
   NARAD_CO_TRY(check(caller, ref));
   if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(ref.id)};
   ReplicaState state = state_now(*pin->shared());
+  state.space = space;
   // The caller may be a follower that has restarted, which an idle owner would never call.
   if (!(*pin)->follower() && (*pin)->role && caller != context_.node_id)
     (*pin)->role->call_followers();
@@ -309,12 +343,13 @@ Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& ca
   }
   Reconciliation needed = view ? reconcile(*view, call) : Reconciliation{Step::replace};
   // If the owner has lost stand-ins, a replica that has missed the freeing has the last originals.
+  const bool has_epoch = own.last_epoch == call.to.epoch;
   const bool has_originals = view && call.lacks_stand_ins && view->oldest() < call.settled_below &&
-                             own.last_epoch < call.to.epoch && !is_in_sync;
+                             (!has_epoch || own.end.offset < call.stand_ins_end) && !is_in_sync;
   if (has_originals) needed.step = Step::replace_expired;
   if (needed.step == Step::keep) co_return pin;
   const auto role = pin ? role_of(*pin) : nullptr;
-  if (role != nullptr && role->copied_in == call.to.epoch && own.log == call.log &&
+  if (role != nullptr && role->copied_in == call.to.epoch && !has_epoch && own.log == call.log &&
       own.end.segment >= call.oldest)
     co_return pin;
   const bool in_doubt =
@@ -450,23 +485,33 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
 Task<Result<void>> Followers::write_chunk(const storage::Pin& pin,
                                           std::shared_ptr<const seglog::Chunk> chunk,
                                           datadir::DiskReserve* lender, bool& is_only_full) {
-  const auto must_reopen = std::make_shared<bool>(false);
+  struct Found {
+    bool must_reopen = false;
+    std::optional<ReplicaSpace> space;
+  };
+  const auto found = std::make_shared<Found>();
   const std::uint64_t bytes = chunk->bytes.size();
-  Partition::LogJob append = [chunk = std::move(chunk), lender, directory = pin->log->directory(),
-                              must_reopen](seglog::SegmentedLog& files) -> Result<void> {
-    *must_reopen = files.must_reopen();
+  const auto role = role_of(pin);
+  const bool measures = role && role->is_measurement_due(bytes) && reports_space();
+  Partition::LogJob append = [&fs = context_.env.fs, chunk = std::move(chunk), lender, measures,
+                              directory = pin->log->directory(),
+                              found](seglog::SegmentedLog& files) -> Result<void> {
+    found->must_reopen = files.must_reopen();
     if (lender != nullptr && !lender->lend(directory, chunk->bytes.size()))
       return Error::system(ENOSPC, cat("write to ", directory));
-    return files.append_chunk(*chunk);
+    Result<void> written = files.append_chunk(*chunk);
+    if (measures) found->space = measure_space(fs, directory);
+    return written;
   };
   const Nanos began = context_.env.clock.mono();
   const Result<void> appended = co_await pin->log->with_log("follower append", std::move(append));
+  if (found->space) role->note_space(*found->space);
   if (appended && context_.options.timed)
     context_.options.timed(pin->id, context_.env.clock.mono() - began, bytes);
   if (appended) co_return ok();
   if (!pin->log->closed()) context_.note_write_failure(pin->id);
-  if (*must_reopen) co_await context_.partitions.close_vanished(pin.shared());
-  is_only_full = is_disk_full(appended.error()) && !*must_reopen && !pin->log->latched();
+  if (found->must_reopen) co_await context_.partitions.close_vanished(pin.shared());
+  is_only_full = is_disk_full(appended.error()) && !found->must_reopen && !pin->log->latched();
   co_return appended;
 }
 
@@ -541,6 +586,7 @@ Task<Result<void>> Followers::take_consumers(AppendCall& call, const storage::Pi
     NARAD_CO_TRY(co_await role->store());
   }
   state.consumers = role->held();
+  state.space = role->take_space();
   co_return ok();
 }
 

@@ -4,7 +4,9 @@
 // docs/internals/replication.md.
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "internal/replication/replicas/consumer_copy.h"
 #include "internal/replication/replicas/context.h"
@@ -34,6 +36,11 @@ class FollowerRole final : public storage::ReplicaRole {
   // Whether to check the segments below the owner's `oldest` now. Those that stay would otherwise
   // be checked in every call.
   bool checks_expiry_below(Offset oldest);
+  // Whether the write of that many bytes should measure the volume. Few do while much is free.
+  bool is_measurement_due(std::uint64_t bytes);
+  void note_space(ReplicaSpace space);
+  // Returns the measurement that the owner has not got yet.
+  std::optional<ReplicaSpace> take_space() { return std::exchange(space_, std::nullopt); }
   HeldConsumers held() const { return {digest_, consumers_.empty() && !storing_.locked()}; }
   Task<Result<void>> wait_until_shared() override { co_return ok(); }
   bool busy() const override { return false; }
@@ -58,6 +65,9 @@ class FollowerRole final : public storage::ReplicaRole {
   std::uint64_t digest_ = 0;  // of the last copy; 0 if there was none, or it could not be stored
   Offset owners_oldest_{0};
   Nanos expiry_check_due_{0};
+  std::optional<ReplicaSpace> space_;
+  Nanos measurement_due_{0};
+  std::uint64_t bytes_until_measurement_ = 0;
   bool scheduled_ = false;
   bool stopped_ = false;
   Mutex storing_;
@@ -86,6 +96,8 @@ class Followers {
   // Returns nullopt if the disk works and has no usable log.
   Task<Result<std::optional<storage::Pin>>> open(const ReplicaRef& ref);
   ReplicaState state_now(const storage::OpenPartition& replica) const;
+  // Whether every node can read ReplicaState::space.
+  bool reports_space() const;
 
   // Makes the log a prefix of the caller's. Returns nullopt if that needs a new log, and the call
   // does not carry its beginning.

@@ -17,6 +17,8 @@ constexpr int kHasStandIns = 64;
 constexpr int kLacksStandIns = 128;
 // Of a state that has `lacks_older_than`, which needs feature level 14.
 constexpr std::uint8_t kStateVersionWithStragglers = 2;
+// Of a state that has `space` too, which needs the same level.
+constexpr std::uint8_t kStateVersionWithSpace = 3;
 
 void write_text(ByteWriter& out, std::string_view text) {
   out.varint(text.size());
@@ -81,8 +83,15 @@ Result<ReplicaRef> decode_ref(std::string_view body) {
 std::string encode(const ReplicaState& state) {
   Bytes bytes;
   ByteWriter out(bytes);
-  out.u8(state.lacks_older_than == Offset(0) ? kBodyVersion : kStateVersionWithStragglers);
-  if (state.lacks_older_than != Offset(0)) out.varint(state.lacks_older_than.value());
+  const std::uint8_t version = state.space                           ? kStateVersionWithSpace
+                               : state.lacks_older_than != Offset(0) ? kStateVersionWithStragglers
+                                                                     : kBodyVersion;
+  out.u8(version);
+  if (version != kBodyVersion) out.varint(state.lacks_older_than.value());
+  if (state.space) {
+    out.varint(state.space->total);
+    out.varint(state.space->available);
+  }
   out.u64(state.log.value());
   out.varint(state.last_epoch.value());
   write_position(out, state.end);
@@ -102,12 +111,15 @@ std::string encode(const ReplicaState& state) {
 Result<ReplicaState> decode_state(std::string_view body) {
   ByteReader in(as_bytes(body));
   const std::uint8_t version = in.u8();
-  const Offset lacks_older_than(version == kStateVersionWithStragglers ? in.varint() : 0);
-  if (version != kBodyVersion && lacks_older_than == Offset(0)) in.fail();
+  if (version < kBodyVersion || version > kStateVersionWithSpace) in.fail();
+  const Offset lacks_older_than(version != kBodyVersion ? in.varint() : 0);
+  std::optional<ReplicaSpace> space;
+  if (version == kStateVersionWithSpace) space = ReplicaSpace{in.varint(), in.varint()};
   ReplicaState state{LogId(in.u64()),     RaftIndex(in.varint()), read_position(in),
                      Offset(in.varint()), in.u8() != 0,           in.u8() != 0,
                      in.u8() != 0};
   state.lacks_older_than = lacks_older_than;
+  state.space = space;
   if (in.ok() && in.remaining() > 0)
     state.consumers = HeldConsumers{in.u64(), in.u8() != 0, read_text(in)};
   if (in.ok() && in.remaining() > 0)

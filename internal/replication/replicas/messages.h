@@ -40,6 +40,13 @@ struct HeldLeases {
   friend bool operator==(const HeldLeases&, const HeldLeases&) = default;
 };
 
+// A measurement of the volume that holds a replica, in bytes.
+struct ReplicaSpace {
+  std::uint64_t total = 0;
+  std::uint64_t available = 0;
+  friend bool operator==(const ReplicaSpace&, const ReplicaSpace&) = default;
+};
+
 // What a replica holds. It is the response to both calls.
 struct ReplicaState {
   LogId log{0};             // 0 if the replica has no usable log
@@ -55,6 +62,7 @@ struct ReplicaState {
   std::optional<HeldLeases> leases = {};  // only together with `consumers`
   // Its first segment, if it has freed unsettled records whose stand-ins it lacks; otherwise 0.
   Offset lacks_older_than{0};
+  std::optional<ReplicaSpace> space = {};  // if it was measured during the call
   friend bool operator==(const ReplicaState&, const ReplicaState&) = default;
 };
 
@@ -76,10 +84,12 @@ struct AppendCall {
   // In every call of a partition with a journal of leases. It has no bytes unless the follower
   // lacks some.
   std::optional<delivery::LeaseUpdate> leases = {};
-  bool asks_leases = false;      // the follower is to return a journal that is later than `leases`
-  Offset settled_below{0};       // the owner has freed these records; never above `oldest`
-  Offset stand_ins_end{0};       // seglog::LogView::stand_ins_end
-  bool lacks_stand_ins = false;  // so some records below `settled_below` are lost
+  bool asks_leases = false;  // the follower is to return a journal that is later than `leases`
+  Offset settled_below{0};   // the owner has freed these records; never above `oldest`
+  Offset stand_ins_end{0};   // seglog::LogView::stand_ins_end
+  // Some records below `settled_below` may be lost. Only the first call to a follower that is out
+  // of sync says so, and a call that begins its log anew.
+  bool lacks_stand_ins = false;
 };
 
 std::string encode(const ReplicaRef& ref);

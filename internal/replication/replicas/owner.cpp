@@ -95,7 +95,6 @@ OwnLog Owner::own_log() const {
   OwnLog own{log_->view()->end(), log_->hwm(), log_->accepts_commits()};
   if (!recent_.empty() && recent_.back().from == own.end) own.syncing_end = recent_.back().to();
   own.has_captured = has_captured_;
-  own.may_lack_stand_ins = log_->may_lack_stand_ins();
   if (leases_.is_awaited()) {
     const std::uint64_t epoch = core_.epoch().value_or(RaftIndex(0)).value();
     own.leases = leases_.written_in(epoch);
@@ -223,6 +222,9 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
       *row, row.min_in_sync, own_state(), std::min(completeness, completeness_of_leases(others)),
       others, static_cast<std::size_t>(spares), has_withdrawn);
   note_answers(others);
+  for (const MemberAnswer& other : others) {
+    if (other.state) note_space(other.replica, *other.state);
+  }
   const Error silent(Errc::unavailable,
                      cat("its in-sync replica on ", nodes_of(takeover.members),
                          " does not answer, and may hold records that the owner lacks"));

@@ -9,6 +9,7 @@
 // replicas, owner_leases.cpp the journal of leases, owner_hand_over.cpp the planned change of
 // owner, owner_space.cpp its answers to full disks, and owner_move.cpp its part in a move.
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -23,12 +24,14 @@
 #include "internal/replication/replicas/owner_core.h"
 #include "internal/replication/replicas/rounds.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
+#include "internal/storage/partitions/follower_room.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::replication {
 
 class Owner final : public storage::ReplicaRole,
+                    public storage::FollowerRoom,
                     private WriteObserver,
                     private delivery::LeaseObserver {
  public:
@@ -47,6 +50,9 @@ class Owner final : public storage::ReplicaRole,
   bool awaits_silent_member() const { return awaits_silent_member_ && current(); }
   void call_followers() override;
   void seek_room(const Error& why) override;
+  bool is_known_to_fit(const RoomDemand& demand) const override;
+  Task<void> ask_for_room() override;
+  std::optional<std::string> shortage(const RoomDemand& demand) const override;
   bool busy() const override;
   Task<void> stop() override;
 
@@ -109,7 +115,15 @@ class Owner final : public storage::ReplicaRole,
 
   // Keeps the epoch after a write has found no space, and looks for a successor.
   void go_on_without_space(const Error& why);
-  void give_way(const Error& why);
+  void note_space(const PartitionReplica& follower, const ReplicaState& state);
+  // Returns whether the follower has responded in time.
+  Task<bool> ask_for_space(ReplicaRef ref, PartitionReplica follower);
+  // Returns null if the follower has not reported yet.
+  const SpaceReport* space_of(const PartitionReplica& follower) const;
+  // Returns an in-sync follower whose report fails the test, unless the commit needs none of those.
+  template <class Test>
+  const PartitionReplica* needed_follower_that_fails(const Row& row, Test test) const;
+  Task<void> resign_if_others_have_room(std::string why);
   Task<void> resign_while_full(std::string why);
   Task<void> close_to_withdraw();
   // Returns where the uncommitted records begin that a closing owner must not leave behind.
@@ -150,6 +164,9 @@ class Owner final : public storage::ReplicaRole,
   Task<void> wait_for_news(std::size_t follower);
   // `fast` says whether the follower's last call was, and is updated.
   Task<Result<void>> send_once(std::size_t follower, bool& fast);
+  // Return whether another copy of the log must keep the originals of freed records.
+  Task<Result<bool>> lacks_stand_ins();
+  Task<Result<bool>> lacks_stand_ins_for(PartitionReplica follower);
   // Reads the chunk of a call, and waits for the rate limits. `moves`: a move adds the follower.
   Task<Result<void>> add_chunk(AppendCall& call, seglog::Position from, bool moves);
   // Sends the call's chunk and the following ones through the window, and leaves the last in
@@ -207,7 +224,8 @@ class Owner final : public storage::ReplicaRole,
   bool resigning_ = false;
   // The resignations and hand-overs that it has proposed, and whose outcome it has yet to learn.
   int open_proposals_ = 0;
-  bool seeking_space_ = false;  // resign_while_full() is running
+  bool seeking_space_ = false;  // it is looking for a successor with room
+  std::map<PartitionReplica, SpaceReport> space_reports_;  // about this partition
   bool withdrawing_ = false;
   bool changing_disks_ = false;
   std::unique_ptr<MoveProgress> move_;  // null until the partition first moves

@@ -138,6 +138,12 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
 
   const seglog::LogViewPtr view = log_->view();
   const bool was_fast = std::exchange(fast, false);
+  row = current();
+  const bool may_free_unseen = row && core_.may_free_unseen(follower, *row, *view);
+  if (!std::exchange(row, {})) co_return Error(Errc::not_owner, "the ownership has ended");
+  if (may_free_unseen) {
+    NARAD_CO_TRY(call.lacks_stand_ins, co_await lacks_stand_ins_for(replica));
+  }
   std::optional<ChunkWindow> window;
   if (has_bytes) {
     const seglog::Position from = core_.send_from(follower, *view);
@@ -165,6 +171,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
       co_await context_.call(replica.node, call.throttled ? peer::Lane::bulk : peer::Lane::replica,
                              kAppendPath, encode(call),
                              call.throttled ? kCatchUpDeadline : kAppendDeadline, on_progress));
+  note_space(replica, state);
   if (window) co_await window->drain();
   // A window that a late chunk has ended is not opened again at once.
   fast = call.chunk && state.end >= call.chunk->to() &&
@@ -175,6 +182,29 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
   if (taken && state.leases) take_lease_offer(replica, *state.leases);
   if (taken && state.matched && state.consumers) take_offer(replica, state.consumers->own);
   co_return taken;
+}
+
+// The replicas of a tiered log keep no originals, and must not wait for the object store.
+Task<Result<bool>> Owner::lacks_stand_ins() {
+  if (const Row row = current(); !row || row->remote.active()) co_return false;
+  NARAD_CO_TRY(const bool has_all,
+               co_await log_->verify_stand_ins(Deadline::after(context_.env, kAppendDeadline)));
+  co_return !has_all;
+}
+
+// The stand-ins are read only for a follower that answers, and that does not have them itself.
+Task<Result<bool>> Owner::lacks_stand_ins_for(PartitionReplica follower) {
+  if (log_->view()->stand_ins_end > Offset(0) && !log_->may_lack_stand_ins()) {
+    const ReplicaRef ref{id_, incarnation_, follower.disk, core_.epoch().value_or(RaftIndex(0))};
+    NARAD_CO_TRY(const ReplicaState state,
+                 co_await context_.call(follower.node, peer::Lane::replica, kStatePath, encode(ref),
+                                        kAppendDeadline));
+    const seglog::LogViewPtr view = log_->view();
+    const bool has_them = !view->lacks_stand_ins() &&
+                          std::min(state.end.offset, state.committed) >= view->stand_ins_end;
+    if (state.log == LogId(0) || has_them) co_return false;
+  }
+  co_return co_await lacks_stand_ins();
 }
 
 Task<Result<void>> Owner::add_chunk(AppendCall& call, seglog::Position from, bool moves) {

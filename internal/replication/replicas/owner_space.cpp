@@ -4,6 +4,9 @@
 #include <utility>
 
 #include "internal/replication/replicas/owner.h"
+#include "pkg/async/concurrent_tasks.h"
+#include "pkg/async/timeout.h"
+#include "pkg/base/text.h"
 #include "pkg/seglog/full_disk.h"
 
 namespace narad::replication {
@@ -12,30 +15,120 @@ namespace {
 constexpr Nanos kResignWhileFullInterval = std::chrono::seconds(2);
 constexpr Nanos kFlushBeforeWithdrawal = std::chrono::milliseconds(500);
 
+DiskRoom room_in(const SpaceReport& report) { return {report.space.total, report.space.available}; }
+
 }  // namespace
+
+void Owner::note_space(const PartitionReplica& follower, const ReplicaState& state) {
+  if (!state.space) return;
+  space_reports_[follower] =
+      context_.space_reports[follower] = {*state.space, context_.env.clock.mono()};
+}
+
+// Another partition's report may be newer. But a topic may have a volume of its own, which its size
+// shows.
+const SpaceReport* Owner::space_of(const PartitionReplica& follower) const {
+  const auto newest = context_.space_reports.find(follower);
+  if (newest == context_.space_reports.end()) return nullptr;
+  const auto own = space_reports_.find(follower);
+  const bool differs =
+      own != space_reports_.end() && own->second.space.total != newest->second.space.total;
+  return differs ? &own->second : &newest->second;
+}
+
+template <class Test>
+const PartitionReplica* Owner::needed_follower_that_fails(const Row& row, Test test) const {
+  if (!row) return nullptr;
+  const auto is_failing = [this](const PartitionReplica& member) {
+    for (std::size_t i = 0; i < core_.followers(); ++i) {
+      if (core_.follower(i).replica == member) return core_.follower(i).failing;
+    }
+    return false;
+  };
+  const PartitionReplica* failed = nullptr;
+  std::size_t passed = 1;  // the owner
+  for (const PartitionReplica& member : row->in_sync) {
+    if (passed >= row.min_in_sync) break;
+    if (member.node == context_.node_id || is_failing(member)) continue;
+    const SpaceReport* report = space_of(member);
+    if (report == nullptr || test(*report)) {
+      ++passed;
+    } else {
+      failed = &member;
+    }
+  }
+  return passed < row.min_in_sync ? failed : nullptr;
+}
+
+bool Owner::is_known_to_fit(const RoomDemand& demand) const {
+  const auto proves_room = [&, now = context_.env.clock.mono()](const SpaceReport& report) {
+    return demand.fits(room_in(report)) &&
+           (now < report.at + kSpaceReportLasts || demand.is_negligible(room_in(report)));
+  };
+  return needed_follower_that_fails(current(), proves_room) == nullptr;
+}
+
+Task<bool> Owner::ask_for_space(ReplicaRef ref, PartitionReplica follower) {
+  auto asking = context_.call(follower.node, peer::Lane::replica, kStatePath, encode(ref),
+                              context_.options.silence);
+  const auto state =
+      co_await with_timeout(context_.env, context_.options.silence / 4, std::move(asking));
+  if (!state || !*state) co_return false;
+  note_space(follower, state->value());
+  co_return true;
+}
+
+Task<void> Owner::ask_for_room() {
+  const Row row = current();
+  if (!row || row->in_sync.size() == 1) co_return;
+  ConcurrentTasks calls(context_.env);
+  for (const PartitionReplica& member : row->in_sync) {
+    if (member != row->owner())
+      calls.add(ask_for_space({id_, incarnation_, member.disk, row->owner_epoch}, member));
+  }
+  co_await calls.run();
+}
+
+std::optional<std::string> Owner::shortage(const RoomDemand& demand) const {
+  const Row row = current();
+  const PartitionReplica* follower = needed_follower_that_fails(
+      row, [&](const SpaceReport& report) { return demand.fits(room_in(report)); });
+  if (follower == nullptr) return std::nullopt;
+  return demand.shortage(cat("the replica on node ", follower->node),
+                         room_in(*space_of(*follower)));
+}
 
 // The write was rolled back before any follower saw it, so its offsets may be used again.
 void Owner::go_on_without_space(const Error& why) {
   news_.notify_all();  // it may have begun a segment
   wrote_nothing();
-  give_way(why);
-}
-
-// If the other disks are nearly full too, a hand-over would only interrupt the freeing.
-void Owner::seek_room(const Error& why) {
-  const Row row = current();
-  const auto has_room = [&](const PartitionReplica& replica) {
-    const auto* member = row.view->members.find(replica.node);
-    return replica != row->owner() && member != nullptr && member->fault_of(replica.disk).empty();
-  };
-  if (row && std::ranges::any_of(row->in_sync, has_room)) give_way(why);
-}
-
-void Owner::give_way(const Error& why) {
   context_.note_write_failure(id_);
   const Row row = current();
   if (row && row->in_sync.size() > row.min_in_sync && !std::exchange(seeking_space_, true))
     tasks_.spawn("replica owner: resign", resign_while_full(std::string(why.text())));
+}
+
+void Owner::seek_room(const Error& why) {
+  const Row row = current();
+  if (row && row->in_sync.size() > row.min_in_sync && !std::exchange(seeking_space_, true))
+    tasks_.spawn("replica owner: seek room", resign_if_others_have_room(std::string(why.text())));
+}
+
+// Unless the others can commit without this node, a hand-over would only interrupt the freeing.
+Task<void> Owner::resign_if_others_have_room(std::string why) {
+  co_await ask_for_room();
+  const auto has_room = [this](const PartitionReplica& member) {
+    const SpaceReport* report = space_of(member);
+    return report != nullptr && has_ample_room(room_in(*report));
+  };
+  if (const Row row = current();
+      row &&
+      std::cmp_greater_equal(std::ranges::count_if(row->in_sync, has_room), row.min_in_sync)) {
+    context_.note_write_failure(id_);
+    co_return co_await resign_while_full(std::move(why));
+  }
+  co_await sleep_for(context_.env, kResignWhileFullInterval);
+  seeking_space_ = false;
 }
 
 // Only a planned hand-over passes on the youngest leases and acks, but it may fail for lack of

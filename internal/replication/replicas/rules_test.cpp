@@ -254,6 +254,12 @@ TEST(ReplicaMessages, Append_SurvivesEncodingAndNoPrefixDecodes) {
     EXPECT_FALSE(decode_append(body.substr(0, size))) << size;
 }
 
+TEST(ReplicaMessages, StateWithSpace_Arrives) {
+  ReplicaState state = log_with(2, 9, 5);
+  state.space = ReplicaSpace{1000, 30};
+  EXPECT_EQ(decode_state(encode(state)).value(), state);
+}
+
 TEST(ReplicaMessages, MarkOfFreedRecords_ArrivesAndIsNeverAboveTheOldestRecord) {
   AppendCall call;
   call.to = {{"orders", PartitionId(2)}, Incarnation(3), "disk", RaftIndex(4)};

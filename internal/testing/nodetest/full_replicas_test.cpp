@@ -1,4 +1,6 @@
 // A replicated partition gets out of full disks by itself. Node 2 owns it.
+#include <utility>
+
 #include "internal/storage/datadir/disk_reserve.h"
 #include "internal/testing/nodetest/queue_for_test.h"
 
@@ -54,6 +56,22 @@ class FullReplicas : public QueueTest {
     ASSERT_TRUE(file.value()->allocate(kReplicaDiskBytes - disk.used_bytes() - bytes));
     ASSERT_TRUE(file.value()->sync() && disk.sync_dir("/"));
   }
+  // Another program fills the nodes' disks after the owner has admitted its next commit.
+  void fill_during_commit(std::vector<int> nodes) {
+    c.machine(2).disk().set_watch([this, nodes](sim::FsCall, const std::string& path) mutable {
+      if (path.find("/orders/") == std::string::npos) return;
+      for (const int node : std::exchange(nodes, {})) leave_free(node, 0);
+    });
+  }
+  // Checks that the finished jobs have left the followers' disks. That frees less than a commit
+  // must leave, so the disks grow too.
+  void expect_freed_and_add_room() {
+    for (const int node : {1, 3}) {
+      sim::SimFs& disk = c.machine(node).disk();
+      EXPECT_GT(disk.space("/").value().available, 10 * kLargeJobBytes) << node;
+      disk.faults.capacity_bytes += kReplicaDiskBytes / 10;
+    }
+  }
   // Returns the next jobs, each with a key of its own.
   std::vector<MessagePtr> large_jobs(int count) {
     const UnixMillis now = c.machine(1).clock().wall_millis();
@@ -80,7 +98,7 @@ class FullReplicas : public QueueTest {
     begin_with_reserves(ordering);
     for (int i = 0; i < 4; ++i) ASSERT_TRUE(submit(5));
     c.sim.run_for(2s);
-    for (const int node : {1, 3}) leave_free(node, 0);
+    fill_during_commit({1, 3});
     tail = large_jobs(5);
     for (int attempt = 0; attempt < 3; ++attempt) {
       ASSERT_FALSE(commit(tail));
@@ -119,10 +137,34 @@ TEST_F(FullReplicas, OrderedTopic_IsRefusedAtTheLastFivePercent) {
   EXPECT_TRUE(c.on(1, c.broker(1).send(large_jobs(1))));
 }
 
+TEST_F(FullReplicas, FollowersFillUpFirst_KeepTheRoomThatFreeingNeeds) {
+  begin_with_reserves({});
+  for (const int node : {1, 3}) leave_free(node, kReplicaDiskBytes / 16);
+  while (produced < 60 && submit(1)) c.sim.run_for(100ms);
+  for (const int node : {1, 3})
+    EXPECT_GT(c.machine(node).disk().space("/").value().available, kReplicaDiskBytes / 50);
+  ASSERT_TRUE(c.machine(3).disk().remove("/other"));
+  EXPECT_TRUE(submit(1));
+}
+
+TEST_F(FullReplicas, OwnerAndOneFollowerLackRoom_NoHandOverUntilTheOthersCanCommit) {
+  begin_with_reserves({});
+  ASSERT_TRUE(submit(1));
+  for (const int node : {1, 2}) leave_free(node, kReplicaDiskBytes / 55);
+  c.sim.run_for(2s);
+  for (int attempt = 0; attempt < 3; ++attempt, c.sim.run_for(3s)) ASSERT_FALSE(submit(1));
+  EXPECT_EQ(owner_of(c, parent), 2);
+  ASSERT_TRUE(c.machine(1).disk().remove("/other"));
+  ASSERT_FALSE(submit(1));
+  c.sim.run_for(3s);
+  EXPECT_NE(owner_of(c, parent), 2);
+}
+
 TEST_F(FullReplicas, FollowersLackSpace_OrderedTopicIsConsumedAndThenTakesMessagesAgain) {
   leave_a_tail(kOrderedJobs);
   EXPECT_EQ(finish_all().size(), 20U);
   c.sim.run_for(100s);
+  expect_freed_and_add_room();
   EXPECT_TRUE(submit(5));
 }
 
@@ -176,7 +218,7 @@ TEST_F(FullReplicas, OneOfThreeRequiredReplicasIsFull_OwnerCrashesAndTheTopicIsC
   set(parent, &metastore::TopicPatch::min_in_sync, 3U);
   ASSERT_TRUE(submit(10));
   c.sim.run_for(2s);
-  leave_free(1, 0);
+  fill_during_commit({1});
   for (int attempt = 0; attempt < 3; ++attempt, c.sim.run_for(5s)) ASSERT_FALSE(submit(5));
   restart(2, false);
   c.sim.run_for(20s);
@@ -203,6 +245,7 @@ TEST_F(FullReplicas, FollowersLackSpace_OwnerCrashesAndServes) {
   c.sim.run_for(15s);
   EXPECT_EQ(finish_all().size(), 20U);
   c.sim.run_for(100s);
+  expect_freed_and_add_room();
   EXPECT_TRUE(commit(tail));
   EXPECT_EQ(finish_all(), (std::set{20, 21, 22, 23, 24}));
 }
@@ -220,6 +263,7 @@ TEST_F(FullReplicas, FollowersRestartToo_OwnerKeepsItsTailAndOneTakesItFromItsRe
   EXPECT_LE(c.machine(2).log().count(kTailWithdrawn), withdrawals);
   EXPECT_EQ(finish_all().size(), 25U);
   c.sim.run_for(2min);
+  expect_freed_and_add_room();
   EXPECT_TRUE(submit(5));
   EXPECT_EQ(row(parent).in_sync.size(), 3U);
 }
@@ -241,6 +285,7 @@ TEST_F(FullReplicas, TailBeginsASegment_FollowersSealAndFreeThePreviousOne) {
   EXPECT_EQ(c.machine(2).log().count(kTailWithdrawn), 0U);
   EXPECT_EQ(finish_all().size(), 20U);
   c.sim.run_for(30s);
+  expect_freed_and_add_room();
   EXPECT_TRUE(commit(tail));
   EXPECT_EQ(finish_all(), (std::set{20, 21, 22, 23, 24}));
 }

@@ -374,6 +374,28 @@ TEST_F(Stragglers, DeadLettersOnANearlyFullDisk_LeaveRoomAndArriveInSmallBatches
   EXPECT_LT(most_used, disk.faults.capacity_bytes / 100 * 99);
 }
 
+TEST_F(Stragglers, DeadLettersHaveFilledTheDisk_ARedriveStillMovesThem) {
+  begin_freeing(1);
+  const Topic dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();
+  set(dead, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  metastore::TopicPatch patch;
+  patch.retries.max_deliveries = 5;
+  patch.retries.dead_letter_topic = dead.name;
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic(parent.name, patch)));
+  padding = 50'000;
+  for (int i = 0; i < 40; ++i, c.sim.run_for(1s)) {
+    produce(1);
+    ASSERT_TRUE(settle(parent, take(parent).at(0), SettleMode::reject));
+  }
+  c.sim.run_for(2min);
+  sim::SimFs& disk = c.machine(1).disk();
+  ASSERT_TRUE(disk.open("/other", OpenMode::create).value()->allocate(200U << 20U));
+  disk.faults.capacity_bytes = disk.used_bytes() / 975 * 1000;
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(dead), {})));
+  c.sim.run_for(3min);
+  EXPECT_EQ(progress(parent).backlog, 40U) << row_of(dead)->topic.redrives.back().problem;
+}
+
 TEST_F(Stragglers, ChildThatDoesNotFit_LeavesTheRoomThatFreeingNeeds) {
   begin_freeing(1, 3'600'000);
   padding = 50'000;

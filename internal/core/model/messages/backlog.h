@@ -31,6 +31,7 @@ struct Backlog {
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;  // of their keys and payloads
     bool stalled = false;     // none of them has been dispatched for a while
+    bool lacks_room = false;  // because a disk of the home is nearly full
   };
 
   Sequence end{0};  // records at or above this sequence are not described

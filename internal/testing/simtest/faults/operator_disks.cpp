@@ -74,6 +74,7 @@ Task<void> Operator::restart_while_full(const std::vector<int>& nodes) {
 }
 
 // Another program takes all the space, or leaves 1.5 or 3 %, on one node after the other.
+// If it leaves 1.5 %, the last node may keep all of its room.
 Task<void> Operator::fill(std::vector<int> nodes) {
   begin(kFullDisk, {nodes.begin(), nodes.end()});
   const std::uint64_t per_mille_left = std::array{0U, 0U, 15U, 30U}[random_.below(4)];
@@ -81,13 +82,15 @@ Task<void> Operator::fill(std::vector<int> nodes) {
   if (is_over_) resume_clients_();
   if (is_over_) co_await client_.wait(1ms * random_.below(4'000));
   std::ranges::rotate(nodes, std::ranges::find(nodes, node_));
+  const bool spares_last = nodes.size() > 1 && per_mille_left == 15 && random_.below(3) != 0;
   for (const int node : nodes) {
     sim::SimFs& disk = cluster_.machine(node).disk();
     const auto ballast = disk.open(kBallastPath, OpenMode::create);
     const std::uint64_t available = disk.space("/").value().available;
     const std::uint64_t left =
         std::min(available, disk.faults.capacity_bytes / 1000 * per_mille_left);
-    NARAD_ASSERT(ballast.value()->allocate(available - left));
+    if (!spares_last || node != nodes.back())
+      NARAD_ASSERT(ballast.value()->allocate(available - left));
     if (random_.below(3) != 0) co_await client_.wait(1ms * random_.below(3'000));
   }
   if (random_.below(3) != 0) co_await restart_while_full(nodes);

@@ -1,5 +1,6 @@
 // Family: its work while all disks stay full.
 #include <algorithm>
+#include <functional>
 
 #include "internal/testing/simtest/checks/last_checks.h"
 #include "internal/testing/simtest/workloads/family.h"
@@ -7,6 +8,9 @@
 namespace narad::simtest::swarm {
 
 using namespace std::chrono_literals;
+
+// What an owner may commit before it learns that another program has filled its followers' disks.
+constexpr std::size_t kUnreportedBytesMax = 170'000;
 
 // Producers begin with a burst and keep trying. Consumers must still finish what has been
 // committed.
@@ -30,16 +34,23 @@ Task<void> Family::work_on_full_disks() {
 // If messages from a WAL or a parent took the last 2 %, no straggler could be copied any more.
 void Family::check_room_for_freeing() {
   cluster_.observe();
-  Time since{0};
+  std::vector<Time> scarce_since;
   for (const int node : cluster_.joined())
-    since = std::max(since, cluster_.member(node).scarce_since);
+    scarce_since.push_back(cluster_.member(node).scarce_since);
+  std::ranges::sort(scarce_since, std::greater());
   for (Queue& queue : queues_) {
+    const metastore::TopicRow* row = cluster_.newest()->topics.find(queue.name());
+    if (row == nullptr || queue.source() != nullptr) continue;
+    const std::size_t needed =
+        std::clamp<std::size_t>(row->topic.min_in_sync, 1, scarce_since.size());
+    std::size_t unreported = 0;
     for (const Job* job : queue.all()) {
+      if (!job->place || job->content.was_resent || job->is_salvaged) continue;
       const bool waited_in_parent =
           queue.settings().child_delay > 0s && job->due_is_delay && job->content.delay == 0s;
       const Time earliest_commit = waited_in_parent ? job->due.from : job->born - 1s;
-      if (job->place && earliest_commit - 1s > since && !job->content.was_resent &&
-          !job->is_salvaged && queue.source() == nullptr)
+      if (earliest_commit - 1s > scarce_since[needed - 1]) unreported += job->content.bytes;
+      if (earliest_commit - 1s > scarce_since.front() || unreported > kUnreportedBytesMax)
         return queue.fail(kLimitsHold, cat("message ", job->content.number,
                                            " has taken the room that freeing needs"));
     }
