@@ -473,7 +473,9 @@ void Node::Impl::open_replication() {
       std::make_unique<replication::Service>(env, how, proposer, *partitions, plane->caller());
   replicas->add_routes(plane->server());
   replicas->start();
-  repairer = std::make_unique<scrub::Repairer>(env, *metastore, *partitions, plane->caller());
+  repairer = std::make_unique<scrub::Repairer>(
+      env, *metastore, *partitions, plane->caller(),
+      [this] { publisher.losses(monitor::DataLoss::partition_log).add(); });
   repairer->add_route(plane->server());
   scrub = std::make_unique<scrub::Scrub>(env, config.replication.scrub_bytes_per_second, *metastore,
                                          *partitions, *repairer);

@@ -27,14 +27,20 @@ Error invalid_response(std::string_view what) {
 
 std::string partitions_text(std::uint64_t n) { return counted(n, "partition", "partitions"); }
 
-// Returns text such as "4 partitions left (1 never used), 2 incoming moves".
-std::string what_is_left(const DrainState& d) {
-  std::string out = cat(partitions_text(d.partitions), " left");
+// Returns text such as "4 partitions left (1 never used), 2 incoming moves". DrainState counts
+// only the partitions with one copy.
+std::string what_is_left(const DrainState& d, std::uint64_t replicas) {
+  std::string out = cat(partitions_text(d.partitions + replicas), " left");
   if (d.unused > 0) out += cat(" (", d.unused, " never used)");
   if (d.inbound > 0) {
     out += cat(", ", counted(d.inbound, "incoming move", "incoming moves"));
   }
   return out;
+}
+
+// REQUIRES: the member has a drain.
+std::string what_is_left(const MemberView& m) {
+  return what_is_left(*m.drain, m.owned_replicated + m.followed);
 }
 
 std::string copies_text(const std::vector<PartitionCopy>& copies, PartitionId partition) {
@@ -68,7 +74,7 @@ std::string reason_line(const responses::RuleDetail& r) {
 std::string drain_paragraph(const MemberView& m) {
   if (!m.drain) return cat("\n", m.id, " is being decommissioned\n");
   if (m.drain->leaving) return cat("\n", m.id, " is empty and is leaving the cluster\n");
-  std::string out = cat("\n", m.id, " is being decommissioned: ", what_is_left(*m.drain), "\n");
+  std::string out = cat("\n", m.id, " is being decommissioned: ", what_is_left(m), "\n");
   for (const DrainObstacle& r : m.drain->reasons) out += reason_line(r);
   return out;
 }
@@ -257,7 +263,7 @@ Result<std::string> member_status_table(std::string body) {
 std::string drain_line(const MemberView& m) {
   if (!m.drain) return cat(m.id, " is being decommissioned");
   if (m.drain->leaving) return cat(m.id, " is empty and is leaving the cluster");
-  std::string out = cat(m.id, ": ", what_is_left(*m.drain));
+  std::string out = cat(m.id, ": ", what_is_left(m));
   for (const DrainObstacle& r : m.drain->reasons) out += cat("; ", r.rule, ": ", r.detail);
   return out;
 }
@@ -318,7 +324,10 @@ std::string verdict_page(const VerdictBody& v) {
   const std::string passing = reasons_of(v.drain, false);
   std::string out;
   if (v.draining) {
-    out = cat(v.node, " is already being decommissioned: ", what_is_left(v.drain), "\n");
+    // A verdict has no count of replicas. Its reasons name them.
+    const bool has_counts = v.drain.partitions > 0;
+    out = cat(v.node, " is already being decommissioned",
+              has_counts ? ": " + what_is_left(v.drain, 0) : "", "\n");
   } else {
     out = cat(v.node, v.possible && v.outlook.obstacle.empty() ? " can" : " cannot",
               " be decommissioned\n");

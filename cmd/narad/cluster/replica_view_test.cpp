@@ -40,5 +40,13 @@ TEST(ReplicaView, Members_ShowFollowersAndDoNotSuggestAResetOfReplicas) {
   EXPECT_THAT(table, testing::Not(HasSubstr("reset-partition")));
 }
 
+TEST(ReplicaView, Decommission_CountsTheReplicasThatAreLeft) {
+  const auto members = read_members(R"({"members":[{"id":"n1","status":"alive","draining":true,
+    "owned_partitions":3,"owned_replicated_partitions":2,"followed_partitions":4,
+    "drain":{"leaving":false,"partitions":1,"unused":0,"inbound":0,"reasons":[]}}]})");
+  EXPECT_THAT(members_table(members.value()), HasSubstr("decommissioned: 7 partitions left"));
+  EXPECT_EQ(drain_line(members.value().at(0)), "n1: 7 partitions left");
+}
+
 }  // namespace
 }  // namespace narad::cli

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "internal/core/model/feature_level.h"
 #include "internal/core/model/names.h"
 #include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/text.h"
@@ -44,6 +45,23 @@ StartAnswer begun(const Assignment& before, const Assignment& now) {
   answer.before = before;
   answer.now = now;
   return answer;
+}
+
+// Pins a partition that is already where the operator wants it, or on its way there.
+Task<Result<StartAnswer>> pin_in_place(Proposer& proposer, MoveRequest request,
+                                       StartAnswer answer) {
+  const TopicPartition& partition = request.partition;
+  const Assignment& row = answer.now;
+  // The API refuses a request that would change the rate of a running move.
+  const bool is_refused = answer.outcome == StartOutcome::refused ||
+                          (row.moving() && request.max_bytes_per_second != 0 &&
+                           request.max_bytes_per_second != row.move_rate);
+  if (is_refused || (row.moving() ? row.pin_on_arrival : row.pinned) ||
+      proposer.view()->feature_level < kPlansFeatureLevel)
+    co_return answer;
+  Command pin = SetPins{partition.topic, row.incarnation, {partition.partition.value()}, true};
+  NARAD_CO_TRY(require_done(co_await proposer.propose(std::move(pin))));
+  co_return answer;
 }
 
 // Builds the result when a concurrent change came first. That change may have had the requested
@@ -145,7 +163,8 @@ Task<Result<StartAnswer>> start_move(Env& env, Proposer& proposer, MoveRequest r
   NARAD_CO_TRY(co_await catch_up(proposer));
   StartVerdict verdict = decide_start(*proposer.view(), request);
   if (verdict.refusal.code == Errc::not_found) co_return to_error(verdict.refusal);
-  if (verdict.decision != StartDecision::start) co_return answer_from(std::move(verdict));
+  if (verdict.decision != StartDecision::start)
+    co_return co_await pin_in_place(proposer, request, answer_from(std::move(verdict)));
   verdict.order.now = env.clock.wall_millis();
   const Assignment before = verdict.row;
   Command command = std::move(verdict.order);

@@ -171,6 +171,18 @@ TEST(StartMove, WithoutADisk_TheOneWithTheFewestPartitionsIsTaken) {
   EXPECT_GT(answer.value().move_id, RaftIndex(0));
 }
 
+TEST(StartMove, WhatIsThereOrOnItsWay_IsPinnedOnce) {
+  Requests w;
+  ASSERT_TRUE(
+      w.log.run(RaiseFeatureLevel{kPlansFeatureLevel, w.log.truth().versions.members}).done());
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(w.start("s").value().outcome, StartOutcome::there);
+  EXPECT_TRUE(w.log.row().pinned);
+  w.log.set_target("d");
+  for (int i = 0; i < 2; ++i) EXPECT_EQ(w.start("d").value().outcome, StartOutcome::on_its_way);
+  EXPECT_TRUE(w.log.row().pin_on_arrival);
+  EXPECT_EQ(w.log.proposals, 2u);
+}
+
 TEST(StartMove, WhatIsThereOrOnItsWay_IsLeftAlone) {
   Requests w;
   EXPECT_EQ(w.start("s").value().outcome, StartOutcome::there);

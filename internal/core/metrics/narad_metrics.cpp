@@ -111,9 +111,9 @@ std::vector<Family> narad_families() {
       "Unacked records that retention deleted, counted when a consumer skips them.", {"topic"});
   add("narad_data_loss_events_total", counter,
       "Times that this node found stored data to be lost. The kind is partition_log (committed "
-      "records were damaged or missing when a log was opened), ingress_wal (the WAL was missing at "
-      "the start), restore (the node has less than it told the other members) or replica (a "
-      "replicated partition went on without committed records).",
+      "records were damaged or missing when a log was opened, or no replica could repair them), "
+      "ingress_wal (the WAL was missing at the start), restore (the node has less than it told the "
+      "other members) or replica (a replicated partition went on without committed records).",
       {"kind"});
   add("narad_event_loop_longest_pause_seconds", gauge,
       "Longest time in the last two minutes that an event loop was late. The loop is broker, or io "

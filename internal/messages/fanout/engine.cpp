@@ -152,16 +152,22 @@ Task<void> Engine::sweep_loop() {
 }
 
 // A file loses its link by a detach or a deletion, or arrives without one by a move. Each of those
-// changes the parent's row, so the other topics need no listing.
+// changes the parent's row, so the other topics need no listing. A follower gets the file again
+// until its owner has removed it, so only a sweep that finds nothing is the last one.
 Task<bool> Engine::sweep(RaftIndex since) {
-  bool complete = true;
   std::vector<Listed> listed;
   const metastore::ViewPtr view = shared_.metastore.view();
   view->topics.for_each([&](const metastore::TopicRowPtr& topic) {
     if (topic->changed_at <= since) return;
-    for (OwnedPartition& partition : owned_partitions(*topic, node_id_)) {
-      auto directory = directory_of(shared_.partitions, partition);
-      if (directory) listed.push_back({std::move(partition), std::move(directory.value())});
+    for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
+      const Assignment& row = topic->assignments[p];
+      const std::string* disk = row.disk_on(node_id_);
+      if (!row.used || disk == nullptr) continue;
+      const OwnedPartition partition{{topic->topic.name, PartitionId(p)}, ownership_of(row)};
+      OwnedPartition here = partition;  // a follower has a disk of its own
+      here.ownership.disk = *disk;
+      auto directory = directory_of(shared_.partitions, here);
+      if (directory) listed.push_back({partition, std::move(directory.value())});
     }
   });
   if (listed.empty()) co_return true;
@@ -180,26 +186,27 @@ Task<bool> Engine::sweep(RaftIndex since) {
 
   const auto confirmed = co_await shared_.barriers.confirmed();
   if (!confirmed) co_return false;
-  auto remove = [&fs = shared_.env.fs, paths = unlinked_paths(found, complete)] {
-    bool all = true;
+  auto remove = [&fs = shared_.env.fs, paths = unlinked_paths(found)] {
     for (const std::string& path : paths) {
       // Proof: after a barrier that began after the listing, the parent has no such child. A later
       // attachment has another epoch, and would not use this file.
-      const auto removed = fs.remove(path);
-      all = all && (removed || removed.error().code() == Errc::not_found);
+      (void)fs.remove(path);  // the next sweep finds what is left
     }
-    return all;
+    return ok();
   };
   removing_ = true;
-  const bool removed = co_await blocking(shared_.env, "fan-out: remove cursors", std::move(remove));
+  (void)co_await blocking(shared_.env, "fan-out: remove cursors", std::move(remove));
   removing_ = false;
-  co_return complete&& removed;
+  for (const Listed& one : found) {
+    if (const auto open = shared_.partitions.find_open(one.partition.id))
+      open->delivery->note_side_file_stored();
+  }
+  co_return false;
 }
 
-// Returns the listed files that have no link in the applied state. Clears `complete` if a file has
-// to stay for now, because a cursor of its partition has not ended yet.
-std::vector<std::string> Engine::unlinked_paths(const std::vector<Listed>& listed,
-                                                bool& complete) const {
+// Returns the listed files that have no link in the applied state. A file stays for now if a
+// cursor of its partition has not ended yet.
+std::vector<std::string> Engine::unlinked_paths(const std::vector<Listed>& listed) const {
   const metastore::ViewPtr view = shared_.metastore.view();
   std::set<TopicPartition> ending;
   for (const auto& [id, cursor] : cursors_) {
@@ -207,11 +214,7 @@ std::vector<std::string> Engine::unlinked_paths(const std::vector<Listed>& liste
   }
   std::vector<std::string> paths;
   for (const Listed& one : listed) {
-    if (!is_current(*view, one.partition)) continue;
-    if (ending.contains(one.partition.id)) {
-      complete = false;
-      continue;
-    }
+    if (!is_current(*view, one.partition) || ending.contains(one.partition.id)) continue;
     const Topic& parent = view->topics.find(one.partition.id.topic)->topic;
     for (const std::string& name : one.names) {
       if (is_unlinked_file(parent, name)) paths.push_back(join_path(one.directory, name));

@@ -47,7 +47,7 @@ class Engine {
   Task<void> sweep_loop();
   // Returns false if an unlinked file may be left in a topic that changed after `since`.
   Task<bool> sweep(RaftIndex since);
-  std::vector<std::string> unlinked_paths(const std::vector<Listed>& listed, bool& complete) const;
+  std::vector<std::string> unlinked_paths(const std::vector<Listed>& listed) const;
   Task<void> metrics_loop();
 
   const std::string node_id_;

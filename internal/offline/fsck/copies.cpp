@@ -1,6 +1,7 @@
 // Finds the stranded records of stale and quarantined copies, and says what to do about each copy.
 #include <algorithm>
 
+#include "internal/cluster/metastore/latest_loss.h"
 #include "internal/core/model/operations/presumed_note.h"
 #include "internal/core/model/operations/quarantine_reason.h"
 #include "internal/offline/fsck/survey.h"
@@ -206,12 +207,16 @@ class CopyJudge {
     }
     copy_.salvaged = cat("a salvage completed at ", format_rfc3339(record.completed_at),
                          " and returned ", returned, " to the topic");
-    const auto is_before_reset = [this](const datadir::PartProgress& part) {
-      return owner_ != nullptr && owner_->row != nullptr &&
-             part.report.partition == copy_.partition && part.reset_id != owner_->row->reset_id;
+    const auto is_before_loss = [this](const datadir::PartProgress& part) {
+      const PartitionId partition = part.report.partition;
+      if (owner_ == nullptr || owner_->state == nullptr || partition != copy_.partition)
+        return false;
+      const Assignment* row = owner_->state->assignment(owner_->copy.topic, partition);
+      return row != nullptr &&
+             part.reset_id != metastore::latest_loss(*owner_->state, *row, partition);
     };
-    if (std::ranges::any_of(record.parts, is_before_reset)) {
-      copy_.salvaged += "; the partition has been reset since";
+    if (std::ranges::any_of(record.parts, is_before_loss)) {
+      copy_.salvaged += "; the partition has been reset or promoted since";
       return false;
     }
     if (record.state() == SalvageState::complete) return true;

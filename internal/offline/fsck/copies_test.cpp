@@ -229,6 +229,19 @@ TEST(Copies, OnlyACompletedSalvage_SettlesACopy) {
   }
 }
 
+TEST(Copies, SalvageFromBeforeTheLatestResetOrPromotion_SettlesNoCopy) {
+  for (const bool is_current : {true, false}) {
+    Quarantine q(kWhy);
+    datadir::SalvageRecord record;
+    record.completed_at = UnixMillis(1'700'000'000'000);
+    record.parts.emplace_back().done = true;
+    record.parts[0].reset_id = RaftIndex(is_current ? 0 : 1);
+    must(datadir::write_salvage_record(*q.n1, kQuarantined, record));
+    const Report report = q.check_both();
+    EXPECT_EQ(report.result(), is_current ? kClean : kProblems) << report.text();
+  }
+}
+
 TEST(Copies, QuarantinedTopic_IsRecognisedInPlaceAndRenamed) {
   auto fs = sound_store();
   const std::string topic = "/data/.quarantine/old@0000000000000abc";

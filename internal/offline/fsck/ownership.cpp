@@ -185,6 +185,7 @@ class Cluster {
     if (unit.node->id().empty()) return;
     const Assignment* row = assignment_of(latest(), unit);
     if (row == nullptr) return report_unknown_topic(unit);
+    unit.state = &latest();
     unit.owned = is_owner(latest(), unit);
     if (is_assigned(latest(), unit)) {
       unit.copy.replicated |= row->replicated();

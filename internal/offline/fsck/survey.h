@@ -50,7 +50,8 @@ struct Unit {
   // Results.
   bool checked = false;
   bool has_log = false;
-  bool owned = false;  // a metastore says that this is the owner's copy
+  bool owned = false;                       // a metastore says that this is the owner's copy
+  const metastore::State* state = nullptr;  // the latest, if it has the copy's partition
   // Of the owner's or a follower's copy; points into a NodeData::view.
   const Topic* topic = nullptr;
   // Of any copy of a partition's present log, if that has a remote log; points there too.

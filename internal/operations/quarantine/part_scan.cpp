@@ -1,6 +1,7 @@
 #include "internal/operations/quarantine/part_scan.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "internal/core/model/disks/data_missing.h"
@@ -9,10 +10,12 @@
 #include "internal/offline/salvage/identity.h"
 #include "internal/offline/salvage/message_reader.h"
 #include "internal/operations/quarantine/copy_files.h"
+#include "internal/storage/fanout_cursors/link_files.h"
 #include "internal/storage/transfer/copy_history.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/read.h"
 #include "pkg/seglog/sums.h"
 
 namespace narad::quarantine {
@@ -34,10 +37,23 @@ bool is_about_segment(const Error& error) {
          error.code() != Errc::not_owner && error.code() != Errc::gone;
 }
 
+// Returns the offset from which a present child may lack the copy's records. The files alone cannot
+// tell: they may keep the cursor of a detached child, and lack that of an attached one. Blocking.
+Offset uncopied_from(FileSystem& fs, const ScanOrder& order) {
+  const auto files = fanout::read_link_files(fs, order.directory, order.to.incarnation);
+  Offset lowest(UINT64_MAX);
+  for (const fanout::PartitionLink& link : order.links) {
+    const auto* cursor = files ? fanout::cursor_of(files.value().records, link.id) : nullptr;
+    lowest =
+        std::min(lowest, cursor != nullptr ? cursor->next : link.attach_offset.value_or(Offset(0)));
+  }
+  return lowest;
+}
+
 }  // namespace
 
 // Consecutive items of the copy. The records of the log among them are from one segment, and
-// stragglers are from one frame.
+// stragglers are from one frame, and have their offsets in one segment of the owner.
 struct PartScan::Batch {
   std::vector<salvage::Record> records;
   std::vector<Frame> frames;  // that hold the records of the log, in order
@@ -51,7 +67,13 @@ struct PartScan::Files {
   std::unique_ptr<salvage::Reader> reader;  // null, or positioned at the next record
   Frame frame;                              // the one that the reader is in
   std::optional<salvage::Item> unread;      // an item from the reader that begins the next batch
+  std::vector<Offset> owners_bases;
 
+  // Returns the base of the owner's segment that would have the straggler's original.
+  std::optional<Offset> base_of_original(const salvage::Record& record) const {
+    const auto after = std::ranges::upper_bound(owners_bases, Offset(record.number));
+    return after == owners_bases.begin() ? std::nullopt : std::optional(*std::prev(after));
+  }
   const salvage::Segment& segment_with(Offset offset) const {
     return *std::prev(std::ranges::upper_bound(copy.segments, offset, {}, &salvage::Segment::base));
   }
@@ -59,7 +81,10 @@ struct PartScan::Files {
   bool begins_a_batch(const salvage::Record& record, const Batch& batch) const {
     if (record.detached || batch.frames.empty()) return false;
     const Frame& first = batch.frames.front();
-    if (first.header.has_stand_ins()) return first.header.base != frame.header.base;
+    if (first.header.has_stand_ins()) {
+      return first.header.base != frame.header.base ||
+             base_of_original(batch.records.front()) != base_of_original(record);
+    }
     return &segment_with(first.header.base) != &segment_with(frame.header.base);
   }
 
@@ -151,8 +176,10 @@ Task<Result<void>> PartScan::open() {
       NARAD_CO_TRY(do_without_owner(owner_failed(listing.error())));
     }
   }
-  auto describe = [&fs = env_.fs, directory = order_.directory, hint = listing_.log] {
-    return salvage::describe_copy(fs, directory, hint);
+  auto describe = [&fs = env_.fs, order = order_, hint = listing_.log] {
+    Result<salvage::Copy> copy = salvage::describe_copy(fs, order.directory, hint);
+    if (copy) copy.value().uncopied_from = uncopied_from(fs, order);
+    return copy;
   };
   auto copy = co_await blocking(env_, "describe a quarantined copy", std::move(describe));
   if (!copy && copy.error().code() != Errc::invalid_argument) {
@@ -164,6 +191,7 @@ Task<Result<void>> PartScan::open() {
   }
   files_ = std::make_shared<Files>();
   files_->copy = std::move(copy.value());
+  for (const ListedSegment& s : listing_.segments) files_->owners_bases.push_back(s.base);
   if (files_->copy.first < transfer::kept_range_of(listing_).first || files_->copy.has_stand_ins) {
     auto compare = [&fs = env_.fs, files = files_,
                     theirs = transfer::history_of(listing_, order_.to.owner)] {
@@ -208,10 +236,8 @@ Task<Result<bool>> PartScan::owner_holds_all(SegmentExtent here, SegmentExtent t
   co_return ours&& holds_segment(there, theirs.value(), here, ours.value());
 }
 
-Task<Result<std::string>> PartScan::fetch(const Batch& batch, SegmentExtent there) {
-  const std::uint64_t from = batch.frames.front().at;
-  const Frame& last = batch.frames.back();
-  const std::uint64_t to = std::min(there.bytes, last.at + last.header.frame_bytes());
+Task<Result<std::string>> PartScan::fetch(SegmentExtent there, salvage::Range wanted) {
+  const std::uint64_t from = wanted.from, to = std::min(there.bytes, wanted.to);
   std::string bytes;
   while (from + bytes.size() < to) {
     const std::uint64_t at = from + bytes.size();
@@ -232,7 +258,9 @@ Task<Result<std::vector<seglog::FrameHeader>>> PartScan::held_frames(
   const LogId log = files_->copy.log;
   std::string bytes_there;
   if (there && !batch.frames.empty()) {
-    NARAD_CO_TRY(bytes_there, co_await fetch(batch, *there));
+    const Frame& last = batch.frames.back();
+    const salvage::Range wanted{batch.frames.front().at, last.at + last.header.frame_bytes()};
+    NARAD_CO_TRY(bytes_there, co_await fetch(*there, wanted));
   }
   std::vector<seglog::FrameHeader> held;
   for (const Frame& frame : batch.frames) {
@@ -253,6 +281,44 @@ Task<Result<std::vector<seglog::FrameHeader>>> PartScan::held_frames(
   co_return held;
 }
 
+Task<Result<std::set<Offset>>> PartScan::held_originals(const Batch& batch) {
+  std::map<Offset, salvage::Fingerprint> wanted;
+  for (const salvage::Record& record : batch.records) {
+    if (record.stand_in && !record.detached)
+      wanted[record.stand_in->first] =
+          salvage::fingerprint(record.key, record.payload, record.time);
+  }
+  const auto base = wanted.empty() ? std::nullopt : files_->base_of_original(batch.records.front());
+  const auto there = base ? segment_at_owner(listing_, files_->copy.log, *base) : std::nullopt;
+  if (!there || wanted.begin()->first >= there->end) co_return std::set<Offset>();
+  if (!originals_ || originals_base_ != there->base) {
+    // This makes the owner read its device, as in owner_holds_all(). The fetch reports a failure.
+    MoveRef partition = outside_of_moves();
+    (void)co_await owners_.digests(order_.to.owner, std::move(partition), there->base);
+    const salvage::Range whole{0, there->bytes};
+    NARAD_CO_TRY(std::string bytes, co_await fetch(*there, whole));
+    originals_base_ = there->base;
+    originals_ = std::make_shared<const std::string>(std::move(bytes));
+  }
+  auto compare = [wanted = std::move(wanted), bytes = originals_, log = files_->copy.log,
+                  segment = seglog::SegmentInfo{there->base, there->end, originals_->size()}] {
+    std::set<Offset> held;
+    const auto sink = [&](Offset offset, UnixMillis time, const seglog::RecordView& record) {
+      const auto ours = wanted.find(offset);
+      if (ours != wanted.end() &&
+          ours->second == salvage::fingerprint(record.key, record.payload, time))
+        held.insert(offset);
+    };
+    const Offset from = wanted.begin()->first;
+    const seglog::ReadRequest request{
+        from, wanted.rbegin()->first.minus(from) + 1, SIZE_MAX, {}, {}};
+    // A record that cannot be read is not held.
+    (void)seglog::read_frames(as_bytes(*bytes), log, segment, request, sink);
+    return held;
+  };
+  co_return co_await blocking(env_, "compare stragglers with their originals", std::move(compare));
+}
+
 RecordVerdict PartScan::verdict_on(std::optional<Offset> offset, bool is_held) const {
   const KeptRange kept = transfer::kept_range_of(listing_);
   const bool is_gone = offset && *offset < kept.first;
@@ -262,6 +328,7 @@ RecordVerdict PartScan::verdict_on(std::optional<Offset> offset, bool is_held) c
 
 std::vector<CommitRecord> PartScan::classify(Batch& batch,
                                              const std::vector<seglog::FrameHeader>& held,
+                                             const std::set<Offset>& originals,
                                              PartReport& report) const {
   const salvage::Copy& copy = files_->copy;
   const auto is_held = [&held](Offset offset) {
@@ -274,7 +341,7 @@ std::vector<CommitRecord> PartScan::classify(Batch& batch,
     // That the owner has freed a straggler's original proves nothing: it may lack the stand-in.
     const auto stored_at = offset && record.stand_in ? record.stand_in->own : offset;
     const RecordVerdict verdict = verdict_on(stored_at, stored_at && is_held(*stored_at));
-    if (is_accounted_for(verdict)) {
+    if (is_accounted_for(verdict) || (offset && originals.contains(*offset))) {
       ++report.at_owner;
     } else if (offset && copy.has_finished(*offset)) {
       ++report.acked;
@@ -351,8 +418,12 @@ Task<Result<std::uint64_t>> PartScan::step() {
   Batch batch = co_await blocking(env_, "read a quarantined copy", std::move(read));
   if (!batch.frames.empty()) here = segment_with(batch.frames.front().header.base);
   NARAD_CO_TRY(const auto held, co_await held_frames(batch, at_owner()));
+  std::set<Offset> originals;
+  if (held.empty()) {
+    NARAD_CO_TRY(originals, co_await held_originals(batch));
+  }
   PartReport report = progress_.report;
-  std::vector<CommitRecord> stranded = classify(batch, held, report);
+  std::vector<CommitRecord> stranded = classify(batch, held, originals, report);
   const std::uint64_t sent = order_.target != nullptr ? stranded.size() : kNoneSent;
   if (sent > 0) {
     NARAD_CO_TRY(co_await commit(std::move(stranded)));

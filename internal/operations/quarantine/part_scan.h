@@ -4,14 +4,17 @@
 // and stores nothing: the caller keeps the PartProgress.
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "internal/messages/dispatch/target.h"
+#include "internal/offline/salvage/record.h"
 #include "internal/operations/quarantine/rules.h"
 #include "internal/operations/quarantine/stored_frames.h"
 #include "internal/placement/moves/calls.h"
 #include "internal/storage/datadir/quarantine_salvage.h"
+#include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "pkg/env/env.h"
 
 namespace narad::quarantine {
@@ -35,6 +38,7 @@ struct ScanOrder {
   std::shared_ptr<RemoteRecords> remote = nullptr;  // the partition's records in the object store
   bool stores_ids = false;    // a record without an id keeps the one that its old place gave it
   bool deduplicated = false;  // the topic has a window
+  std::vector<fanout::PartitionLink> links = {};  // to the topic's present children
 };
 
 class PartScan {
@@ -59,16 +63,18 @@ class PartScan {
   // Returns the local segment that holds the next record, if that is a record of the log.
   std::optional<SegmentExtent> segment_with(Offset next) const;
   Task<Result<bool>> owner_holds_all(SegmentExtent here, SegmentExtent there);
-  // Returns the owner's bytes at the positions of the batch's frames, as far as it can read them.
-  Task<Result<std::string>> fetch(const Batch& batch, SegmentExtent there);
+  // Returns the bytes [from, to) of the owner's segment, as far as it can read them.
+  Task<Result<std::string>> fetch(SegmentExtent there, salvage::Range wanted);
   // Returns the batch's frames that the owner or the object store has, in the order of their
   // offsets.
   Task<Result<std::vector<seglog::FrameHeader>>> held_frames(const Batch& batch,
                                                              std::optional<SegmentExtent> there);
+  // Returns the offsets of the batch's stragglers whose original records the owner has.
+  Task<Result<std::set<Offset>>> held_originals(const Batch& batch);
   RecordVerdict verdict_on(std::optional<Offset> offset, bool is_held) const;
   // Adds the batch to `report`, and returns its stranded records.
   std::vector<CommitRecord> classify(Batch& batch, const std::vector<seglog::FrameHeader>& held,
-                                     PartReport& report) const;
+                                     const std::set<Offset>& originals, PartReport& report) const;
   Task<Result<void>> commit(std::vector<CommitRecord> records);
   MoveRef outside_of_moves() const;
 
@@ -79,6 +85,9 @@ class PartScan {
   StoredFrames stored_;
   Listing listing_;  // empty if the owner could not be asked
   Kinship kinship_;
+  // The owner's segment that was last searched for originals.
+  Offset originals_base_{0};
+  std::shared_ptr<const std::string> originals_;
   std::shared_ptr<Files> files_;  // shared with the blocking jobs
 };
 

@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "internal/cluster/metastore/latest_loss.h"
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/operations/quarantine/copy_files.h"
 #include "internal/operations/quarantine/part_scan.h"
@@ -98,8 +99,19 @@ struct Job {
     return text;
   }
 
+  RaftIndex latest_loss(PartitionId partition) const {
+    return metastore::latest_loss(*view, topic->assignments[partition.value()], partition);
+  }
+
+  // Returns the links that may be owed the records of the part.
+  std::vector<fanout::PartitionLink> links(const CopyPart& part) const {
+    if (!topic) return {};
+    return fanout::partition_links(*view, {topic->topic.name, part.partition});
+  }
+
   // Returns the salvage on record as far as it still counts, and a fresh start for the rest. A
-  // reset has given up both the records that were at the owner and those that were returned.
+  // reset or a promotion may have given up both the records that were at the owner and those that
+  // were returned.
   SalvageRecord progress_on_record() const {
     const bool counts = copy.record && copy.record->contents == copy.contents &&
                         copy.record->parts.size() == copy.parts.size();
@@ -109,12 +121,11 @@ struct Job {
     for (std::size_t i = 0; i < copy.parts.size(); ++i) {
       const CopyPart& part = copy.parts[i];
       PartProgress& progress = record.parts[i];
-      const RaftIndex reset_id =
-          topic ? topic->assignments[home_of(*topic, part).value()].reset_id : progress.reset_id;
-      if (counts && progress.reset_id == reset_id) continue;
+      const RaftIndex loss = topic ? latest_loss(home_of(*topic, part)) : progress.reset_id;
+      if (counts && progress.reset_id == loss) continue;
       record.completed_at = UnixMillis(0);
       progress = PartProgress();
-      progress.reset_id = reset_id;
+      progress.reset_id = loss;
       progress.report.directory = shortened(part.name, kCopyTextBytesMax);
       progress.report.partition = part.partition;
       progress.done = !part.problem.empty();
@@ -260,8 +271,8 @@ Task<Result<CopyReport>> Service::Impl::work(CopyRequest request) {
     if (!removes || !report.removable) co_return report;
   }
   // Proof: may_remove() holds. Either the operator has accepted the loss, or a completed salvage of
-  // these very files is on record and no reset has followed it, or the owners have shown every
-  // record and a barrier after that showed the same owners.
+  // these very files is on record and no reset or promotion has followed it, or the owners have
+  // shown every record and a barrier after that showed the same owners.
   NARAD_CO_TRY(co_await remove(job));
   report.removed = true;
   co_return report;
@@ -325,6 +336,7 @@ Task<Result<void>> Service::Impl::advance(Job& job, SalvageRecord& progress) {
     order.deduplicated = job.topic && job.topic->topic.ordering.deduplicates();
     order.owner_optional = job.request.action == CopyAction::remove;
     order.remote = remote_of(order.to.partition);
+    order.links = job.links(job.copy.parts[i]);
     if (job.sends()) order.target = target;
     // The origin is durable before a record is committed under it.
     if (job.sends() && part.origin == OriginId(0) && order.to.obstacle.empty()) {

@@ -32,13 +32,14 @@ Task<Result<void>> DiskCopy::run(storage::Partitions::Work work) {
   co_return ok();
 }
 
-Task<Result<void>> DiskCopy::open(seglog::LogViewPtr source) {
+Task<Result<void>> DiskCopy::open(seglog::LogViewPtr source, bool lacks_stand_ins) {
   const Row row = context_.row(id_, incarnation_);
   if (!row) co_return Error(Errc::gone, "the topic was deleted");
   AppendCall owner;
   owner.log = source->log;
   owner.oldest = source->oldest();
   owner.markers = *source->markers;
+  owner.lacks_stand_ins = lacks_stand_ins;
   co_return co_await run([files = files_, directory = datadir::partition_path(disk_, id_),
                           incarnation = incarnation_, owner,
                           row](FileSystem& fs) -> Result<std::string> {
@@ -50,6 +51,7 @@ Task<Result<void>> DiskCopy::open(seglog::LogViewPtr source) {
       return std::string();
     }
     std::unique_ptr<seglog::SegmentedLog> log = std::move(found).value();
+    if (owner.lacks_stand_ins && log->view()->oldest() < owner.oldest) return std::string();
     const Reconciliation needed = reconcile(*log->view(), owner);
     files->old =
         judge_old_files(*row, *log->view(), state_of(*log->view(), log->committed()), needed);

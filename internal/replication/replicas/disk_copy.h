@@ -20,8 +20,9 @@ class DiskCopy {
 
   const std::string& disk() const { return disk_.id; }
 
-  // Keeps what the directory has in common with `source`, which must have a marker.
-  Task<Result<void>> open(seglog::LogViewPtr source);
+  // Keeps what the directory has in common with `source`, which must have a marker. If the source
+  // lacks stand-ins, a directory with records that the source has freed is quarantined instead.
+  Task<Result<void>> open(seglog::LogViewPtr source, bool lacks_stand_ins);
   // Returns nullopt if the copy has to begin again, at the source's oldest segment.
   std::optional<seglog::Position> end(const seglog::LogView& source) const;
   // `chunk` continues at end(source).

@@ -205,6 +205,12 @@ bool OwnerCore::catches_up(std::size_t i, const Assignment& row) const {
   return !follower(i).joining && !row.is_in_sync(follower(i).replica);
 }
 
+bool OwnerCore::may_free_unseen(std::size_t i, const Assignment& row,
+                                const seglog::LogView& view) const {
+  const Link& link = current().links[i];
+  return link.starts_anew(view) || (!link.end && !row.is_in_sync(follower(i).replica));
+}
+
 seglog::Position OwnerCore::send_from(std::size_t i, const seglog::LogView& view) const {
   const Link& link = current().links[i];
   return link.end && !link.starts_anew(view) ? *link.end : view.start();
@@ -217,7 +223,6 @@ void OwnerCore::describe_log(AppendCall& call, const seglog::LogView& view,
   call.oldest = view.oldest();
   call.settled_below = std::min(view.settled_below, call.oldest);
   call.stand_ins_end = view.stand_ins_end;
-  call.lacks_stand_ins = log.may_lack_stand_ins || view.lacks_stand_ins();
   call.committed = log.committed;
   call.end = log.sent_end().offset;
 }

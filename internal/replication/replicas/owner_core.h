@@ -27,7 +27,6 @@ struct OwnLog {
   // The same two, if the last write is being synced. Followers are sent it, but it commits nothing.
   std::optional<seglog::Position> syncing_end = {};
   std::optional<std::uint64_t> syncing_leases = {};
-  bool may_lack_stand_ins = false;
   bool has_captured = true;  // set_consumers() has been called, if there is any state
 
   seglog::Position sent_end() const { return syncing_end.value_or(end); }
@@ -135,6 +134,8 @@ class OwnerCore {
   bool begin_call(std::size_t i, const OwnLog& log, Nanos now);
   // Whether such bytes are throttled, because no commit waits for the follower.
   bool catches_up(std::size_t i, const Assignment& row) const;
+  // Whether the next call may make the follower give up records whose freeing it has missed.
+  bool may_free_unseen(std::size_t i, const Assignment& row, const seglog::LogView& view) const;
   seglog::Position send_from(std::size_t i, const seglog::LogView& view) const;
   // Fills in the epoch, and what every call says about the owner's log.
   void describe_log(AppendCall& call, const seglog::LogView& view, const OwnLog& log) const;

@@ -102,7 +102,8 @@ Task<void> Owner::change_disks() {
 Task<Result<void>> Owner::change_disk(std::string disk) {
   NARAD_CO_TRY(datadir::Disk usable, usable_disk(context_, disk));
   DiskCopy copy(context_, id_, incarnation_, std::move(usable));
-  NARAD_CO_TRY(co_await copy.open(log_->view()));
+  NARAD_CO_TRY(const bool lacks_some, co_await lacks_stand_ins());
+  NARAD_CO_TRY(co_await copy.open(log_->view(), lacks_some));
   NARAD_CO_TRY(co_await copy_log(copy, true));
   if (core_.handing() != Handing::no || !core_.refusal().empty()) {
     co_return Error(Errc::unavailable, "the partition takes no commits at the moment");

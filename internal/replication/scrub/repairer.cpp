@@ -192,6 +192,7 @@ Task<Result<Fetched>> Repairer::fetch(std::string node, std::string_view path, F
 void Repairer::report_lost(const TopicPartition& id, const LogRange& damage) {
   if (reported_.size() >= kReportedMax) reported_.clear();
   if (!reported_.emplace(id, damage.from.offset).second) return;
+  on_loss_();
   // Operator: Consumers skip `from` up to `to`. Check the disks, and
   // [salvage](operate/recovery.md#a-copy-is-quarantined) the records from a backup.
   NARAD_LOG_ERROR(env_.log, "records are damaged, and no other replica has them",

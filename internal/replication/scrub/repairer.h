@@ -2,6 +2,7 @@
 // Repairer restores the damaged frames of this node's replicas from other replicas, and answers
 // their calls for frames. Owned by the node; runs on its loop. A crash during a repair leaves
 // damage, which the next repair finds. See docs/internals/replica-repair.md.
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -22,9 +23,14 @@ namespace narad::scrub {
 class Repairer {
  public:
   // The references must outlive the repairer, and it must outlive Partitions::close_all().
+  // `on_loss` is called once for each damage that no replica can repair.
   Repairer(Env& env, metastore::Proposer& metastore, storage::Partitions& partitions,
-           peer::Caller& caller)
-      : env_(env), metastore_(metastore), partitions_(partitions), caller_(caller) {}
+           peer::Caller& caller, std::function<void()> on_loss)
+      : env_(env),
+        metastore_(metastore),
+        partitions_(partitions),
+        caller_(caller),
+        on_loss_(std::move(on_loss)) {}
 
   void add_route(peer::Server& server);
   storage::Partitions& partitions() const { return partitions_; }
@@ -76,6 +82,7 @@ class Repairer {
   metastore::Proposer& metastore_;
   storage::Partitions& partitions_;
   peer::Caller& caller_;
+  const std::function<void()> on_loss_;
   std::map<TopicPartition, std::shared_ptr<Turn>> turns_;
   std::set<std::pair<TopicPartition, Offset>> reported_;  // damage that no replica can repair
 };

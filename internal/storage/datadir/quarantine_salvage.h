@@ -22,7 +22,7 @@ struct PartProgress {
   PartReport report;
   // The records are committed under this origin, so that the owner recognises a repeated batch.
   OriginId origin{0};
-  RaftIndex reset_id{0};  // Assignment::reset_id of the partition that `report` is about
+  RaftIndex reset_id{0};  // metastore::latest_loss() of the partition that `report` is about
   // The next record to read, as a salvage::Position.
   std::uint64_t next_part = 0;
   std::uint64_t next_index = 0;

@@ -230,6 +230,10 @@ class Partition {
   // Whether damage or a lost end of the log may have taken a stand-in. Reads then report the freed
   // offsets without one as lost.
   bool may_lack_stand_ins() const;
+  // Returns whether the log is proven to have every stand-in that its freed records need, which is
+  // the proof for deleting their originals in another copy. It reads the stand-ins, and so repairs
+  // or marks their damage. Errors: unavailable; a later call goes on where this one has stopped.
+  Task<Result<bool>> verify_stand_ins(Deadline deadline);
   const StandInIndex& stand_ins();
   // Returns the absent offsets from `from` on, ascending. Those below the first segment count only
   // if `from` is 0, and they are known to be settled. REQUIRES: knows_stragglers().
@@ -389,6 +393,8 @@ class Partition {
   // Whether segments have expired since the freeing that left stragglers, and so have those.
   bool has_outlived_stragglers(FirstSegment first) const;
   Task<void> index_stand_ins();
+  // Returns whether the stand-ins that were not read a moment ago are intact.
+  Task<Result<bool>> reread_stand_ins(Deadline deadline);
   // Brings the index up to date with the high watermark and the first segment.
   void follow_stand_ins();
   void note_written(const std::vector<seglog::StandInFrame>& frames);

@@ -9,6 +9,7 @@
 #include "internal/storage/partition_log/stand_in_chain.h"
 #include "internal/storage/partition_log/stand_in_index.h"
 #include "pkg/base/text.h"
+#include "pkg/seglog/retention.h"
 
 namespace narad {
 namespace {
@@ -19,6 +20,10 @@ constexpr Nanos kIndexRetryMax = std::chrono::seconds(5);
 constexpr Nanos kIndexPoll = std::chrono::milliseconds(100);
 // Stragglers may be scattered, and each of these reads may need the disk.
 constexpr int kPlacesOfReadMax = 64;
+// A verification counts for this long, or for that many times as long as its reads took.
+constexpr Nanos kVerifiedForMin = std::chrono::seconds(10);
+constexpr int kVerifiedForFactor = 20;
+constexpr std::size_t kVerifiedBytesOfRead = 4u << 20;
 
 // The feature level does not tell: a restored cluster may have a lower one than its objects.
 bool may_have_freed_stragglers(const RemoteRange& remote) { return remote.start > Offset(0); }
@@ -49,6 +54,10 @@ struct Partition::Stragglers final : CacheBudget::Client {
   bool is_broken = false;  // the next frame must not rely on it
   bool is_reading = false;
   std::optional<Error> failure;  // of the last attempt
+  struct Verified {
+    Offset below{0};
+    Nanos took{0}, expires{0};
+  } verified;
   const std::shared_ptr<CacheBudget> budget;
   std::size_t charged = 0;
 };
@@ -198,6 +207,55 @@ void Partition::expire_stragglers(Offset end) {
 std::optional<UnixMillis> Partition::straggler_committed(Offset offset) const {
   const StandInIndex::Entry* entry = stragglers_->index.find(offset);
   return entry != nullptr ? std::optional(entry->committed()) : std::nullopt;
+}
+
+// ---- verifying ---------------------------------------------------------------------------------
+
+// It does not wait for knows_stragglers(), because that commit may need the caller's follower.
+Task<Result<bool>> Partition::verify_stand_ins(Deadline deadline) {
+  if (view_->stand_ins_end == Offset(0)) co_return !may_lack_stand_ins();
+  find_stragglers();
+  const auto can_read = [this] {
+    return closing_ || (!has_unread_stand_ins(first_segment()) &&
+                        hwm() >= std::min(view_->stand_ins_end, view_->hwm));
+  };
+  (void)co_await committed_.wait_until(deadline, can_read);
+  auto list = [&fs = env_.fs, path = directory()] { return seglog::unreadable_marks(fs, path); };
+  const auto marks = co_await blocking(env_, "stand-ins: list marks", std::move(list));
+  if (closing_) co_return closed_error();
+  if (!marks) co_return as_unavailable(marks.error());
+  if (has_unread_stand_ins(first_segment()))
+    co_return Error(Errc::unavailable, "the owner has not found its unsettled messages yet");
+  if (may_lack_stand_ins() || hwm() < view_->stand_ins_end || !marks.value().empty() ||
+      !unmarked_.empty())
+    co_return false;
+  co_return co_await reread_stand_ins(deadline);
+}
+
+Task<Result<bool>> Partition::reread_stand_ins(Deadline deadline) {
+  const std::shared_ptr<Stragglers> me = stragglers_;
+  if (!me) co_return true;
+  Stragglers::Verified& verified = me->verified;
+  if (env_.clock.mono() > verified.expires) verified = {};
+  const Offset needed_end = view_->stand_ins_end;
+  const std::vector<seglog::LostRange> ranges = stand_ins().own_offsets(verified.below);
+  for (const seglog::LostRange& own : ranges) {
+    const Offset end = std::min(own.to, needed_end);
+    for (Offset at = std::max(own.from, verified.below); at < end;) {
+      if (closing_) co_return closed_error();
+      const Nanos began = env_.clock.mono();
+      const auto read = co_await read_disk(at, {end.minus(at), kVerifiedBytesOfRead, true});
+      if (!read) co_return as_unavailable(read.error());
+      const std::vector<LostRecords>& lost = read.value().lost;
+      if (!lost.empty() && lost.front().from < end) co_return false;
+      at = std::min(read.value().next, end);
+      const Nanos now = env_.clock.mono(), took = verified.took + now - began;
+      verified = {at, took, now + std::max(kVerifiedForMin, kVerifiedForFactor * took)};
+      if (at < needed_end && deadline.passed(env_))
+        co_return Error(Errc::unavailable, "the owner is still verifying its unsettled messages");
+    }
+  }
+  co_return true;
 }
 
 // ---- reading -----------------------------------------------------------------------------------

@@ -7,6 +7,7 @@
 #include "internal/operations/interface/disks.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/four_nodes_for_test.h"
+#include "pkg/seglog/retention.h"
 
 namespace narad::node {
 namespace {
@@ -229,6 +230,34 @@ TEST_F(ReplicaDisks, OwnerChangesItsDisk_ItsLogStillProvesWhatWasFreed) {
   ASSERT_TRUE(sim.run_until([&] { return !row().moving(); }, 10s));
   (void)produce_some(*this, topic, 0, 1);
   EXPECT_GE(mark(), freed);
+}
+
+TEST_F(ReplicaDisks, OwnersNewDiskHasTheOriginalOfADoubtfulStandIn_ThatCopyIsQuarantined) {
+  create({"n2", "n3", "n4"});
+  metastore::TopicPatch patch;
+  patch.keep_acked = kKeepAckedNone;
+  ASSERT_TRUE(on(1, broker(1).alter_topic(topic.name, patch)));
+  const ReceiptHandle straggler = consume_once(*this, 1, topic).value().at(0).handle;
+  ASSERT_TRUE(on(1, broker(1).settle("t", topic.incarnation, straggler, {SettleMode::nack, 10h})));
+  sim::SimFs& disk = machine(2).disk();
+  const std::unique_ptr<sim::SimFs> earlier = disk.clone();
+  (void)produce_some(*this, topic, 0, 400);
+  for (int i = 0; i < 3; ++i, sim.run_for(1min)) (void)consume_all(*this, 1, topic);
+  const seglog::LogViewPtr log = running(2).node.partitions().find_replica(id)->log->view();
+  ASSERT_GT(log->stand_ins_end, log->oldest());
+
+  const std::string own = "/data/topics/t/p00000", other = "/volume/topics/t/p00000";
+  ASSERT_TRUE(seglog::mark_unreadable(disk, own, log->last_stand_ins.value().offset));
+  ASSERT_TRUE(datadir::make_topic_directory(disk, {"", "/volume", ""}, "t", topic.incarnation));
+  ASSERT_TRUE(make_directories(disk, other));
+  const std::vector<std::string> names = earlier->list(own).value();
+  for (const std::string& name : names) {
+    const Bytes bytes = earlier->seen_bytes(join_path(own, name)).value_or(Bytes());
+    ASSERT_TRUE(replace_file(disk, join_path(other, name), bytes));
+  }
+  order({id, "", "/volume"});
+  ASSERT_TRUE(ends(30s));
+  EXPECT_TRUE(disk.stat(other + ".quarantine"));
 }
 
 TEST_F(ReplicaDisks, OwnersNewDiskHasItsCopyFromBeforeReplication_TheSweepRemovesThatFirst) {

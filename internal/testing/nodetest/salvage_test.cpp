@@ -344,6 +344,19 @@ TEST_F(Salvage, PartitionIsResetAfterTheSalvage_ItNoLongerCountsAndEverythingRet
   EXPECT_EQ(consume(), copied + stranded);
 }
 
+TEST_F(Salvage, SecondPromotionLosesTheReturnedRecords_TheyReturnAgain) {
+  ASSERT_NO_FATAL_FAILURE(strand(25));
+  std::swap(from, to);
+  copy_and_pause();
+  EXPECT_EQ(salvage().sent, 25u);
+  kill(from);
+  pause(false);
+  ASSERT_TRUE(c.sim.run_until([&] { return owner_of(c, topic) == to; }, 5min));
+  EXPECT_FALSE(remove().removed);
+  EXPECT_EQ(salvage().sent, 25u);
+  EXPECT_EQ(consume(), copied + later + stranded);
+}
+
 TEST_F(Salvage, StagedCopyOfALostSource_ReturnsAfterAReset) {
   copy_and_pause();
   kill(from);

@@ -2,6 +2,7 @@
 #include "internal/messages/fanout/files.h"
 #include "internal/messages/interface/backlogs.h"
 #include "internal/operations/interface/replicas.h"
+#include "internal/storage/fanout_cursors/cursor_file.h"
 #include "internal/storage/partition_log/stand_in_index.h"
 #include "internal/testing/nodetest/store_safety_for_test.h"
 #include "internal/testing/nodetest/straggler_for_test.h"
@@ -235,6 +236,169 @@ TEST_F(LostStragglers, StagedCopyLacksTheStandIn_ItsPromotionSaysSo) {
   });
   ack_all();
   EXPECT_EQ(count_in_logs(kSkippedAsUnreadable), 1U);
+}
+
+// Node 3 is away with the original of a straggler.
+class LastOriginal : public LostStragglers {
+ protected:
+  // With a backlog, the log of node 3 reaches into the segments that the others keep.
+  seglog::Position free_without_third_node(bool with_backlog) {
+    begin_freeing(3, 3'600'000);
+    replicate();
+    fail_one();
+    if (with_backlog) finish_jobs(6);
+    if (with_backlog) fill(2);
+    c.sim.run_for(10s);
+    c.machine(3).kill(sim::Machine::Kill::power_cut);
+    wait_until([&] { return row(parent).in_sync.size() == 2; });
+    if (!with_backlog) finish_jobs(3);
+    set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+    c.sim.run_for(2min);
+    EXPECT_GT(files(1).oldest(), Offset(0));
+    EXPECT_EQ(files(3).hwm > files(1).oldest(), with_backlog);
+    return owned()->log->view()->last_stand_ins.value();
+  }
+  void expect_original_in_quarantine() {
+    c.machine(3).boot();
+    c.sim.run_for(1min);
+    ASSERT_THAT(quarantined(3), SizeIs(1));
+    const wire::CopyRequest removal{wire::CopyAction::remove, quarantined(3).at(0).path};
+    EXPECT_FALSE(c.on(1, c.admin(1).work_on_quarantined("n3", removal)).value().removed);
+    EXPECT_GT(salvage(3), 0U);
+    const auto is_first = [](const auto& found) {
+      return found.second.record.payload.starts_with("0 ");
+    };
+    messages::PeekRequest all;
+    all.limit = 200;
+    const messages::PeekedMessages stored = peek(parent, all);
+    EXPECT_TRUE(std::ranges::any_of(stored.messages, is_first));
+  }
+};
+
+TEST_F(LastOriginal, RecordOfTheStandInIsDamagedEverywhere_TheReturningFollowerKeepsIt) {
+  const seglog::Position at = free_without_third_node(false);
+  for (const int node : {1, 2}) damage(node, at, 300);
+  expect_original_in_quarantine();
+  EXPECT_THAT(row(parent).in_sync, SizeIs(3));
+  metrics::Registry& registry = c.running(2).node.metrics();
+  EXPECT_EQ(registry.counter("narad_data_loss_events_total", {"partition_log"}).value(), 1);
+}
+
+TEST_F(LastOriginal, LogOfTheFollowerCouldBeContinuedInItsEpoch_ItKeepsItToo) {
+  const seglog::Position at = free_without_third_node(true);
+  for (const int node : {1, 2}) damage(node, at, 300);
+  expect_original_in_quarantine();
+}
+
+TEST_F(LastOriginal, ReplicaWasRemovedMeanwhile_TheSweepKeepsIt) {
+  const seglog::Position at = free_without_third_node(false);
+  set(parent, &metastore::TopicPatch::replication_factor, 2U);
+  wait_until([&] { return row(parent).replica_on("n3") == nullptr && !row(parent).moving(); });
+  for (const int node : {1, 2}) damage(node, at, 300);
+  expect_original_in_quarantine();
+}
+
+TEST_F(LastOriginal, OnlyTheOwnersStandInIsDamaged_ItIsRepairedAndNothingIsQuarantined) {
+  damage(2, free_without_third_node(false), 300);
+  c.machine(3).boot();
+  c.sim.run_for(1min);
+  EXPECT_THAT(row(parent).in_sync, SizeIs(3));
+  EXPECT_THAT(quarantined(3), IsEmpty());
+  EXPECT_THAT(offsets(), ElementsAre(0));
+}
+
+// Node 3 falls behind and is promoted. Node 2, the old owner, then quarantines its log.
+class SalvageAfterPromotion : public LostStragglers {
+ protected:
+  void begin_replicated(std::int64_t keep_acked) {
+    begin_freeing(3, keep_acked);
+    replicate();
+    set(parent, &metastore::TopicPatch::min_in_sync, 1U);
+  }
+  void promote_without(const std::function<void()>& work) {
+    c.sim.run_for(10s);
+    c.machine(3).kill(sim::Machine::Kill::power_cut);
+    wait_until([&] { return row(parent).in_sync.size() == 2; });
+    restart(1, false,
+            [&] { c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "/orders/"); });
+    work();
+    c.sim.run_for(5s);
+    c.machine(2).kill(sim::Machine::Kill::power_cut);
+    c.machine(3).boot();
+    c.sim.run_for(20s);
+    promote_third_node();
+    c.machine(2).boot();
+    c.sim.run_for(1min);
+    ASSERT_THAT(quarantined(2), SizeIs(1));
+  }
+  void finish_five() {
+    produce(5);
+    ack_all();
+  }
+  std::string cursor_in_copy(const std::string& child) {
+    return join_path(quarantined(2).at(0).path, fanout::cursor_file_name(child));
+  }
+};
+
+TEST_F(SalvageAfterPromotion, OwnerHasTheOriginalOfAStraggler_ItIsNotSent) {
+  begin_replicated(kKeepAckedNone);
+  fail_one();
+  ASSERT_NO_FATAL_FAILURE(promote_without([&] {
+    leave_behind();
+    produce(4);
+  }));
+  EXPECT_EQ(salvage(2), 4U);
+}
+
+TEST_F(SalvageAfterPromotion, CopyLacksTheCursorOfAChild_ItsAckedRecordsAreSent) {
+  begin_replicated(3'600'000);
+  create_child("later", 3'600'000);
+  finish_five();
+  ASSERT_NO_FATAL_FAILURE(promote_without([&] { finish_five(); }));
+  ASSERT_TRUE(c.machine(2).disk().remove(cursor_in_copy("later")));
+  EXPECT_EQ(salvage(2), 5U);
+}
+
+TEST_F(SalvageAfterPromotion, CopyHasTheCursorOfADetachedChild_ItsAckedRecordsAreNotSent) {
+  begin_replicated(3'600'000);
+  create_child("later", 3'600'000);
+  finish_five();
+  ASSERT_NO_FATAL_FAILURE(promote_without([&] { finish_five(); }));
+  ASSERT_TRUE(c.on(1, c.broker(1).detach_child(parent.name, "later")));
+  ASSERT_TRUE(c.machine(2).disk().stat(cursor_in_copy("later")));
+  EXPECT_EQ(salvage(2), 0U);
+}
+
+TEST_F(SalvageAfterPromotion, ChildIsDetached_NoReplicaKeepsItsCursorForAnOfflineSalvage) {
+  begin_replicated(3'600'000);
+  create_child("later", 3'600'000);
+  create_child("feed");
+  finish_five();
+  c.sim.run_for(10s);
+  const std::string path = join_path(kFreedDirectory, fanout::cursor_file_name("later"));
+  for (int node = 1; node <= 3; ++node) ASSERT_TRUE(c.machine(node).disk().stat(path));
+  ASSERT_TRUE(c.on(1, c.broker(1).detach_child(parent.name, "later")));
+  for (int i = 0; i < 20; ++i, c.sim.run_for(5s)) finish_five();
+  for (int node = 1; node <= 3; ++node) EXPECT_FALSE(c.machine(node).disk().stat(path)) << node;
+}
+
+TEST_F(SalvageAfterPromotion, PartitionIsPromotedAgain_TheSalvageNoLongerCounts) {
+  begin_replicated(3'600'000);
+  produce(1);
+  ASSERT_NO_FATAL_FAILURE(promote_without([&] { produce(5); }));
+  const wire::CopyRequest removal{wire::CopyAction::remove, quarantined(2).at(0).path};
+  c.machine(2).disk().fail_call(sim::FsCall::any, 1, true, EIO, "/p00000/");
+  ASSERT_EQ(salvage(2), 5U);
+  c.machine(3).kill(sim::Machine::Kill::power_cut);
+  restart(2, false, [&] { c.machine(2).disk().clear_failures(); });
+  c.sim.run_for(20s);
+  const metastore::PromoteReplica promotion{"orders", parent.incarnation, PartitionId(0),
+                                            row(parent).changed_at, "n2"};
+  ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(promotion)).value().done());
+  c.sim.run_for(20s);
+  ASSERT_THAT(offsets(), ElementsAre(0));
+  EXPECT_FALSE(c.on(1, c.admin(1).work_on_quarantined("n2", removal)).value().removed);
+  EXPECT_EQ(salvage(2), 5U);
 }
 
 // A tiered partition whose first message is a straggler, with an uploaded stand-in.

@@ -76,8 +76,13 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
     NARAD_CO_TRY(co_await pin->log->quiesced_view());
   }
   // Whoever judges an old copy must know whether this log still has its unsettled messages.
-  if (move.move_id == RaftIndex(0) && pin->log->view()->stand_ins_end > Offset(0)) {
-    NARAD_CO_TRY(co_await pin->log->await_stragglers(Deadline::after(env_, kStoreWaitMax)));
+  bool has_stragglers = true;
+  if (move.move_id == RaftIndex(0)) {
+    if (pin->log->view()->stand_ins_end > Offset(0)) {
+      NARAD_CO_TRY(co_await pin->log->await_stragglers(Deadline::after(env_, kStoreWaitMax)));
+    }
+    NARAD_CO_TRY(has_stragglers,
+                 co_await pin->log->verify_stand_ins(Deadline::after(env_, kStoreWaitMax)));
   }
   const auto now = metastore_.view();
   listing.links = fanout::links_of(*now, move.partition.topic);
@@ -111,10 +116,7 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   listing.hwm = log->hwm;
   listing.settled_below = std::min(log->settled_below, pin->log->first_segment().base);
   listing.stand_ins_end = log->stand_ins_end;
-  const bool may_lack_stragglers = pin->log->may_lack_stand_ins() ||
-                                   (log->stand_ins_end > Offset(0) && !listing.unreadable.empty());
-  if (move.move_id == RaftIndex(0) && may_lack_stragglers)
-    listing.unexplained_below = log->oldest();
+  if (!has_stragglers) listing.unexplained_below = log->oldest();
   if (move.move_id == RaftIndex(0) && !log->may_lack_markers)
     listing.epochs = transfer::epochs_of(*log->markers);
   listing.opening = std::max<std::uint64_t>(first_opening_ + pin->opening, 1);

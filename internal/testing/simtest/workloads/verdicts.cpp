@@ -11,6 +11,7 @@
 #include "internal/testing/simtest/faults/disks.h"
 #include "internal/testing/simtest/world/light_world.h"
 #include "pkg/seglog/names.h"
+#include "pkg/seglog/stand_in.h"
 
 namespace narad::simtest {
 
@@ -22,6 +23,7 @@ constexpr const char* kJudgedTopic = "jobs";
 constexpr const char* kOwnedDirectory = "/data/topics/jobs/p00000";
 constexpr Nanos kVerdictStep = 200ms, kVerdictPatience = 3min;
 constexpr std::uint64_t kSlowMoveRate = 6 << 10;
+constexpr auto kStragglerDelay = 60s;
 
 // The bits of a fault's number.
 struct Episode {
@@ -77,6 +79,8 @@ class VerdictWorld final : public LightWorld {
   void note_destroyed(const std::set<std::size_t>& before);
   void free_past_the_copies();
   void bring_all_back();
+  void run_damage_episode(const sim::Fault& fault);
+  void damage_stand_ins(sim::SimFs& disk);
 
   std::vector<CopyImage> all_copies() const;
   std::set<std::size_t> messages_on_disks(bool known_committed = false);
@@ -91,6 +95,7 @@ class VerdictWorld final : public LightWorld {
   VerdictOracle oracle_;
   metastore::ViewPtr newest_;
   bool sends_ = false, works_ = true;
+  std::optional<std::size_t> straggler_;  // the message that workers postpone
   std::set<sim::NodeId> away_;
   std::vector<CopyImage> images_;
 };
@@ -140,9 +145,16 @@ Task<void> VerdictWorld::work(LightNode& at) {
   if (!got || got.value().empty()) co_return;
   std::vector<ReceiptHandle> handles;
   for (const api::LeasedMessage& job : got.value()) {
-    oracle_.settling(message_number(job.record.payload));
+    const std::size_t number = message_number(job.record.payload);
+    if (number == straggler_) {
+      const Settlement postponed(SettleMode::nack, kStragglerDelay);
+      (void)co_await at.node.broker().settle(id_.topic, incarnation, job.handle, postponed);
+      continue;
+    }
+    oracle_.settling(number);
     handles.push_back(job.handle);
   }
+  if (handles.empty()) co_return;
   // A job whose ack fails comes again.
   (void)co_await at.node.broker().settle_batch(id_.topic, incarnation, handles, SettleMode::ack);
 }
@@ -451,6 +463,59 @@ void VerdictWorld::run_episode(const sim::Fault& fault) {
     salvage_copy(copies[i], provable && copies_before == 0 && i == 0);
 }
 
+// A node is away with the original of a straggler, whose stand-in is then damaged on all other
+// nodes. The damage holds the log, so no episode can follow this one.
+void VerdictWorld::run_damage_episode(const sim::Fault& fault) {
+  const Episode episode(fault.number);
+  straggler_ = oracle_.sending() + 1;
+  sends_ = true;
+  wait_between(8s, 9s);
+  sim::Machine* leaver = &owner();
+  if (row().replicated()) {
+    oracle_.offsets_reused();  // those of an uncommitted tail
+    leaver = &machine_of(row().replicas.at(random_.below(3)).node);
+  } else {
+    move_to(spare_node().host(), 0);
+    sim_.run_until([&] { return &owner() != leaver; }, 1min);
+  }
+  take_away(*leaver, episode.isolates);
+  if (row().replicated() && episode.loses) replace_replica(*leaver);
+  wait_between(15s, 30s);
+  sends_ = false;
+  wait_between(2s, 3s);
+
+  const std::set<std::size_t> before = messages_on_disks();
+  for (const auto& machine : machines_) {
+    if (away_.contains(machine->id())) continue;
+    if (episode.restarts) inject("kill9", *machine, 1s);
+    damage_stand_ins(machine->disk());
+  }
+  note_destroyed(before);
+  straggler_.reset();
+  sends_ = true;
+  wait_between(0s, 4s);
+  bring_all_back();
+  drain();
+}
+
+// Flips a bit in the header, the table or the record of each stand-in.
+void VerdictWorld::damage_stand_ins(sim::SimFs& disk) {
+  const auto image = image_of(disk);
+  const auto log = salvage::describe_copy(*image, kOwnedDirectory);
+  if (!log) return;
+  for (const salvage::Segment& segment : log.value().segments) {
+    const Bytes bytes = image->seen_bytes(segment.path).value();
+    seglog::MemorySource source(bytes);
+    const seglog::ScanOptions options{
+        .log = log.value().log, .expected = segment.base, .bytes = segment.bytes, .name = {}};
+    const seglog::StandInScan scan = seglog::scan_stand_ins(source, options).value();
+    for (const seglog::StandInFrame& frame : scan.frames) {
+      NARAD_ASSERT(disk.corrupt(segment.path, frame.at.byte + random_.below(300), std::byte{1}));
+      reach_.hit("episode: a stand-in is damaged");
+    }
+  }
+}
+
 // ---- checks ------------------------------------------------------------------------------------
 
 std::vector<CopyImage> VerdictWorld::all_copies() const {
@@ -581,8 +646,10 @@ RunResult VerdictWorld::run() {
   command<Topic>("the topic", [&](node::Node& node) { return node.broker().create_topic(spec); });
   wait_for("the topic",
            [&] { return all_serve([](const auto& view) { return view.topics.size() == 1; }); });
-  for (std::size_t i = 0; i < plan_.faults.size() && oracle_.violation().empty(); ++i)
-    run_episode(plan_.faults[i]);
+  for (const sim::Fault& fault : plan_.faults) {
+    if (!oracle_.violation().empty()) break;
+    fault.kind == "damage" ? run_damage_episode(fault) : run_episode(fault);
+  }
   if (!newest_) return finish(oracle_.violation());
   works_ = true;
   drain();
@@ -611,6 +678,8 @@ sim::Plan verdicts_plan_of(std::uint64_t seed) {
     plan.faults.push_back(
         {i, kinds[random.below(kinds.size())], 0, static_cast<std::int64_t>(random.below(128))});
   }
+  if (random.below(2) == 0)
+    plan.faults.push_back({3, "damage", 0, static_cast<std::int64_t>(random.below(128))});
   return plan;
 }
 
@@ -625,6 +694,7 @@ std::vector<std::string> verdicts_marks() {
           "episode: return with a restore",
           "episode: promote_replica",
           "episode: the owner loses a segment",
+          "episode: a stand-in is damaged",
           "verdict: held",
           "verdict: finished, freed",
           "verdict: stranded, freed, not the owner's",
