@@ -434,8 +434,10 @@ Task<void> BacklogTracker::count_open() {
   std::vector<Entry*> collected;
   for (auto& [id, entry] : entries_) {
     if (entry.counted && entry.was_open) continue;
-    if (const auto open = find_open(id, entry.row); open && open->knows_counts())
-      collected.push_back(&entry);
+    if (const auto open = find_open(id, entry.row); !open || !open->knows_counts()) continue;
+    // Whoever has opened the partition may not have given it its topic's settings.
+    if (open_) (void)co_await open_(id, entry.row.incarnation);
+    collected.push_back(&entry);
   }
   co_await read_hidden_waits();
   co_await read_open();

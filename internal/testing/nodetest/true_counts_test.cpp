@@ -129,6 +129,27 @@ TEST_F(TrueCounts, AckJustBeforeAFailover_IsCountedByTheSuccessor) {
   EXPECT_THAT(*seen, Each(States(4, 0, 0)));
 }
 
+TEST_F(TrueCounts, HandOverToANodeThatIsStopping_ExhaustedMessagesDoNotCountAsReady) {
+  begin_counting(3);
+  ASSERT_TRUE(c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))));
+  set(parent, &metastore::TopicPatch::retries,
+      metastore::RetryPatch{.max_deliveries = 1, .dead_letter_topic = "dead"});
+  ASSERT_TRUE(c.on(1, c.broker(1).delete_topic("dead")));
+  replicate();
+  produce(3);
+  ASSERT_TRUE(settle(parent, take(parent, 1).at(0), SettleMode::nack));
+  c.sim.run_for(10s);
+  const States expected = states_of(once_complete());
+  ASSERT_EQ(std::get<0>(expected), 2U);
+  Node& stopping = c.running(3).node;
+  const auto copy = stopping.partitions().copy_gate().enter({"other", PartitionId(0)});
+  c.running(3).tasks.spawn("stop", stopping.stop());
+  watch();
+  ASSERT_TRUE(move_to(c, parent, 3));
+  c.sim.run_for(1s);
+  EXPECT_THAT(*seen, Each(expected));
+}
+
 TEST_F(TrueCounts, NewOwnerWaitsForASilentReplica_ReportsNoFigures) {
   begin_counting(3);
   replicate();

@@ -69,7 +69,7 @@ std::span<const Preset> presets() {
       {"leases",
        {"use:short_leases", "use:late", "use:nack", "use:release", "use:extend", "do:heartbeat",
         "do:hang_up", "do:move", "do:delete", "do:reschedule", "do:audit", "kill", "cut_power",
-        "pause", "stall_disk"},
+        "pause", "isolate", "stall_disk"},
        {"operation: hang_up", "seen: a lease that outlasts a stop",
         "seen: a lease that outlasts a failure", "seen: an ordered lease that outlasts a stop",
         "seen: an ordered lease that outlasts a failure", "seen: a move", "seen: a holder",
