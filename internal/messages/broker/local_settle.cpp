@@ -65,8 +65,9 @@ std::vector<delivery::SettleStatus> settle_each(delivery::Delivery& consumers, S
   return statuses;
 }
 
+// That a message was acked here stays true, whoever owns its partition now.
 bool is_lease_gone(const Result<void>& result) {
-  return !result && result.error().code() == Errc::gone;
+  return !result && result.error().code() == Errc::gone && !is_already_acked(result.error());
 }
 
 Result<void> outcome_of(delivery::SettleStatus status, const delivery::Delivery& consumers,

@@ -136,6 +136,20 @@ TEST_F(RunningJob, LeaseOfTheSuccessor_IsNotCalledLostByTheOwnerThatIsCutOff) {
   EXPECT_TRUE(settle(parent, held.at(0), SettleMode::ack));
 }
 
+TEST_F(RunningJob, RepeatedAck_IsKnownToAnOwnerThatIsAlone) {
+  begin(3);
+  replicate();
+  produce(1);
+  const ReceiptHandle handle = take(parent, 1, 1h).at(0).handle;
+  for (const int node : {1, 3}) c.machine(node).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(10s);
+  const auto ack = [&] {
+    return c.on(2, c.broker(2).settle(parent.name, parent.incarnation, handle, SettleMode::ack));
+  };
+  ASSERT_TRUE(ack());
+  EXPECT_TRUE(is_already_acked(ack().error()));
+}
+
 class UnknownLease : public FourNodes {
  protected:
   Errc ack_at_owner() {

@@ -63,6 +63,7 @@ void Queue::settled(Job& job, const Settlement& how, const Response& response) {
   if (response.status != 204 && response.status != 410) {
     broken(kTrueResponse, job, response.text);
   } else if (response.status == 410 && !has_lapsed &&
+             response.text.find("already_acked") == std::string::npos &&
              is_from_replaced_owner(response, name_, *job.place, judge_.incidents)) {
     broken(kTrueResponse, job, "a replaced owner refuses a running lease: " + response.text);
   } else if (is_unknown) {
