@@ -15,7 +15,7 @@ class ManyBusyPartitions : public ::testing::Test, public Cluster {
  protected:
   static constexpr std::uint32_t kPartitions = 24;
 
-  ManyBusyPartitions() : Cluster(43) {}
+  ManyBusyPartitions() : Cluster(2) {}
 
   // A simulated turn of the loop takes no time, so a busy loop is one with a negative idle turn.
   void begin(bool busy_loop) {

@@ -18,8 +18,8 @@
 #include <utility>
 #include <vector>
 
+#include "internal/core/model/queues/fairness.h"
 #include "internal/core/model/queues/key_scan.h"
-#include "internal/storage/delivery/delivery.h"
 #include "internal/storage/delivery/fair/key_bucket.h"
 #include "internal/storage/delivery/fair/offset_queue.h"
 #include "internal/storage/delivery/leases.h"
@@ -45,8 +45,14 @@ class FairTable {
   // While this is set, a record that begins to wait counts as unread, unless its key is known
   // anyway.
   void save_memory(bool saves) { saves_memory_ = saves; }
-  // These leases count when a key at its limit would give a turn to a worse priority.
-  void set_elsewhere(const LeasesElsewhere& leases) { elsewhere_ = leases; }
+  // The leases in the owner's other partitions count when a key at its limit would give a turn to a
+  // worse priority. `owners` is the number of the topic's owners.
+  void set_elsewhere(const ByPriority<std::uint32_t>& held, const ByPriority<std::uint32_t>& debt,
+                     std::uint32_t owners) {
+    held_elsewhere_ = held;
+    debt_elsewhere_ = debt;
+    owners_ = owners;
+  }
 
   // REQUIRES: the scan begins where the last one ended, or later.
   void add(const KeyScan& scan);
@@ -241,7 +247,8 @@ class FairTable {
   LeaseTable& table_;
   FairRules rules_;
   KeyBucket first_bucket_;
-  LeasesElsewhere elsewhere_;
+  ByPriority<std::uint32_t> held_elsewhere_{}, debt_elsewhere_{};
+  std::uint32_t owners_ = 1;
   std::uint64_t share_ = UINT64_MAX;  // of the partition's leases, for one key
   Nanos now_{0};
   Offset end_{0};  // of the records that were added

@@ -79,8 +79,8 @@ constexpr BreachRule kExemptions[] = {
      "the ack succeeds, and the dead letter may still arrive", kSettlementHolds, all, kNodeFailure,
      kReplicaOnPath, late_ack, 0s},
     {"a dead letter for a full disk", "operate/disks.md",
-     "Otherwise dead letters and copies to children wait in their source", kDeadLetterLeaves, all,
-     kFullDisk, kReplicaOnPath, sighting, 0s},
+     "They wait in their source if they do not fit", kDeadLetterLeaves, all, kFullDisk,
+     kReplicaOnPath, sighting, 0s},
     {"a repeated carry", "operate/disks.md", "A crash meanwhile can duplicate them", kStoredOnce,
      without_window, kNodeFailure, kOwner, carry, 0s},
 };
