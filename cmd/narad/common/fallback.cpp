@@ -9,6 +9,7 @@
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 #include "pkg/json/document.h"
+#include "pkg/json/text.h"
 
 namespace narad::cli {
 namespace {
