@@ -6,6 +6,7 @@
 #include "internal/testing/simtest/faults/operator.h"
 #include "internal/testing/simtest/workloads/choices.h"
 #include "internal/testing/simtest/workloads/family.h"
+#include "internal/testing/simtest/workloads/outage.h"
 #include "internal/testing/simtest/world/world.h"
 
 namespace narad::simtest {
@@ -57,6 +58,7 @@ Task<void> Run::direct() {
   co_await operator_.restart_at_end();
   phase_ = Phase::restarted;
   co_await await_families(Phase::restarted);
+  if (cluster_.plan.option("outage", 0) != 0) co_await recover_from_outage(cluster_);
   co_await operator_.stop_all();
   check_stopped_disks(cluster_);
   has_ended_ = true;
@@ -168,6 +170,7 @@ sim::Plan swarm_plan_of(std::string_view scenario, std::uint64_t seed) {
   for (int family = 0; family < plan.option("families", 0); ++family)
     swarm::draw_family(plan, preset, family);
   swarm::draw_actions(plan, preset, random);
+  plan.options["outage"] = random.below(8) == 0 ? 1 : 0;
   if (std::ranges::any_of(plan.faults, swarm::needs_copies))
     std::erase_if(plan.faults,
                   [](const sim::Fault& line) { return swarm::changes_copies(line.kind); });

@@ -1,0 +1,169 @@
+#include "internal/testing/simtest/workloads/outage.h"
+
+#include <set>
+
+#include "pkg/base/text.h"
+#include "pkg/json/writer.h"
+
+namespace narad::simtest::swarm {
+namespace {
+
+using namespace std::chrono_literals;
+
+constexpr const char *kJobs = "outage", *kDead = "outage-dead", *kChild = "outage-child";
+constexpr const char* kOtherData = "/other";
+constexpr std::uint64_t kSmallDiskBytes = 64U << 20U;
+constexpr Time kChildDelay = 30s;
+
+class Outage {
+ public:
+  explicit Outage(Cluster& cluster)
+      : cluster_(cluster), client_(cluster, "outage"), random_(cluster.sim.stream("outage")) {}
+  Task<void> run();
+
+ private:
+  static std::string path(std::string_view topic) { return cat("/v1/topics/", topic); }
+  Task<void> create(std::string name, Members settings);
+  Task<void> create_topics();
+  void shrink_disks();
+  Task<bool> send();
+  Task<bool> work(std::string topic, std::string mode);
+  Task<void> fill_disks();
+  Task<bool> redrive();
+  Task<void> recover();
+
+  Cluster& cluster_;
+  Client client_;
+  sim::Rng random_;
+  const bool has_child_ = random_.below(2) == 0;
+  const std::uint64_t job_bytes_ = 4'000U << random_.below(4);
+  std::uint64_t sent_ = 0;
+  std::map<std::string, std::set<std::string>> undone_;  // the keys of the jobs, by topic
+  Json redrive_;                                         // the latest
+};
+
+Task<void> Outage::create(std::string name, Members settings) {
+  settings["name"] = json::quote(name);
+  settings["keep_acked_ms"] = random_.below(2) == 0 ? "0" : "3600000";
+  const Reply reply = co_await client_.insist({"POST", "/v1/topics", to_json(settings)});
+  if (reply.status != 201 && !reply.unsure)
+    co_await client_.give_up("a new topic gets " + reply.text);
+  co_await client_.wait(1s);
+}
+
+Task<void> Outage::create_topics() {
+  const std::string partitions = cat(1U << random_.below(4));
+  co_await create(kDead, {{"partitions", random_.below(2) == 0 ? "1" : partitions}});
+  co_await create(kJobs, {{"partitions", partitions},
+                          {"max_deliveries", "100"},
+                          {"dead_letter_topic", json::quote(kDead)}});
+  if (!has_child_) co_return;
+  Members link{{"parent", json::quote(kJobs)}};
+  if (random_.below(4) != 0) link["fanout_delay_ms"] = cat(kChildDelay / 1ms);
+  co_await create(kChild, std::move(link));
+}
+
+// Small disks with other data on them keep the run short.
+void Outage::shrink_disks() {
+  const std::uint64_t percent_left = random_.range(10, 20);
+  for (const int node : cluster_.joined()) {
+    sim::SimFs& disk = cluster_.machine(node).disk();
+    const std::uint64_t total = std::max(kSmallDiskBytes, 2 * disk.used_bytes());
+    const std::uint64_t other = total / 100 * (100 - percent_left) - disk.used_bytes();
+    disk.faults.capacity_bytes = total;
+    NARAD_ASSERT(disk.open(kOtherData, OpenMode::create).value()->allocate(other));
+  }
+}
+
+// Returns whether the jobs were accepted. Their payloads compress badly.
+Task<bool> Outage::send() {
+  std::vector<std::string> keys;
+  std::string lines;
+  while (lines.size() < 150'000) {
+    std::string value;
+    while (value.size() < job_bytes_) value += cat(random_.next());
+    keys.push_back(cat("job-", ++sent_));
+    lines += to_json(Members{{"key", json::quote(keys.back())}, {"value", json::quote(value)}});
+    lines += '\n';
+  }
+  Request request{"POST", path(kJobs) + "/produce:batch", std::move(lines)};
+  request.headers = {{"Content-Type", "application/x-ndjson"}};
+  if ((co_await client_.once(std::move(request))).status != 202) co_return false;
+  undone_[kJobs].insert(keys.begin(), keys.end());
+  if (has_child_) undone_[kChild].insert(keys.begin(), keys.end());
+  co_return true;
+}
+
+// Returns whether it has got any job.
+Task<bool> Outage::work(std::string topic, std::string mode) {
+  const Reply got = co_await client_.once({"GET", path(topic) + "/consume?max=50&wait=200ms"});
+  std::vector<std::string> handles;
+  for (const Json& message : got.body["messages"].items()) {
+    handles.push_back(message["receipt_handle"].raw());
+    if (mode == "ack") undone_[topic].erase(message["key"].text());
+  }
+  if (handles.empty()) co_return false;
+  const Members body{{"mode", json::quote(mode)}, {"handles", to_json(handles)}};
+  (void)co_await client_.insist({"POST", path(topic) + "/ack:batch", to_json(body)});
+  co_return true;
+}
+
+// The workers either keep up with the producers, or begin when a backlog has filled the disks.
+Task<void> Outage::fill_disks() {
+  const bool keeps_up = random_.below(2) == 0;
+  for (int refusals = 0; refusals < 4;) {
+    refusals = co_await send() ? 0 : refusals + 1;
+    if (keeps_up) (void)co_await work(kJobs, "reject");
+    co_await client_.wait(refusals > 0 ? 500ms : 50ms);
+  }
+  for (const Time until = cluster_.sim.now() + 10s; cluster_.sim.now() < until;)
+    (void)co_await work(kJobs, "reject");
+}
+
+// Starts a redrive unless one runs. Returns whether more messages have moved since the last call.
+Task<bool> Outage::redrive() {
+  const std::string redrives = path(kDead) + "/redrives";
+  const bool runs = redrive_["state"].text() == "running";
+  const std::int64_t moved = runs ? redrive_["moved"].number() : 0;
+  const Request request = runs ? Request{"GET", cat(redrives, '/', redrive_["id"].number())}
+                               : Request{"POST", redrives, "{}"};
+  redrive_ = (co_await client_.insist(request)).body;
+  co_return redrive_["moved"].number() > moved;
+}
+
+Task<void> Outage::recover() {
+  // A redrive needs no workers, because it frees as much as it writes.
+  bool has_workers = has_child_ || random_.below(2) == 0;
+  std::optional<Patience> patience;
+  while (!undone_[kJobs].empty() || !undone_[kChild].empty()) {
+    bool advances = co_await redrive();
+    has_workers = has_workers || redrive_["state"].text() == "done";
+    if (has_workers) advances |= co_await work(kJobs, "ack");
+    if (has_child_) advances |= co_await work(kChild, "ack");
+    if (advances || !patience) patience.emplace(cluster_, kSettlingTime + kChildDelay);
+    if (co_await patience->again()) continue;
+    co_await client_.give_up(cat("no progress: after an outage has filled the disks, ",
+                                 undone_[kJobs].size(), " jobs and ", undone_[kChild].size(),
+                                 " copies stay undone ", has_workers ? "with" : "without",
+                                 " workers; the redrive is ", redrive_.raw()));
+  }
+}
+
+Task<void> Outage::run() {
+  shrink_disks();
+  co_await create_topics();
+  co_await fill_disks();
+  co_await recover();
+  cluster_.judge.reach.hit("seen: a recovery from an outage", sent_ > 100 ? 1 : 0);
+  for (const int node : cluster_.joined())
+    NARAD_ASSERT(cluster_.machine(node).disk().remove(kOtherData));
+}
+
+}  // namespace
+
+Task<void> recover_from_outage(Cluster& cluster) {
+  Outage outage(cluster);
+  if (cluster.newest()->feature_level >= kStragglersFeatureLevel) co_await outage.run();
+}
+
+}  // namespace narad::simtest::swarm
