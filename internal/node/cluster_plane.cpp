@@ -122,8 +122,8 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
   membership_->place_with(std::move(balancer));
   placement::Operations::Parts parts{*consensus_, membership_->leadership(),
                                      data_.identity().node_id, balancer_, &peers_};
-  parts.why_needed_as_relay = [this](const std::string& node) {
-    return links_->why_needed_as_relay(node);
+  parts.why_needed_as_relay = [this](const std::string& node, const std::set<std::string>& absent) {
+    return links_->why_needed_as_relay(node, absent);
   };
   operations_ =
       std::make_unique<placement::Operations>(env_, std::move(parts), operations_options(config_));

@@ -149,16 +149,31 @@ std::vector<std::string> LinkTable::reachable(Time now) const {
   return nodes;
 }
 
-std::string LinkTable::why_needed_as_relay(const std::string& node, Time now) const {
+// A report of any age counts, because an idle member is probed less often than reports expire.
+std::optional<LinkStatus> LinkTable::last_status(const std::string& from, const std::string& to,
+                                                 Time now) const {
+  const wire::LinkReport known = from == self_ ? report(now) : members_.at(from).report;
+  const auto found = std::ranges::find(known.links, to, &wire::LinkNews::node);
+  return found == known.links.end() ? std::nullopt : std::optional(found->status);
+}
+
+std::string LinkTable::why_needed_as_relay(const std::string& node,
+                                           const std::set<std::string>& absent, Time now) const {
   std::vector<std::string> others = reachable(now);
   others.push_back(self_);
-  std::erase(others, node);
-  if (others.size() != 2) return {};
-  for (const auto& [from, to] :
-       {std::pair(others[0], others[1]), std::pair(others[1], others[0])}) {
-    if (from == self_ ? members_.at(to).link.route().kind == Route::Kind::relay
-                      : said(members_.at(from), to, now) == LinkStatus::relayed)
-      return cat(from, " calls ", to, " through ", node);
+  std::erase_if(others, [&](const std::string& id) { return id == node || absent.contains(id); });
+  const auto is_direct = [&](const std::string& from, const std::string& to) {
+    return last_status(from, to, now).value_or(LinkStatus::late) == LinkStatus::late;
+  };
+  for (const std::string& from : others) {
+    for (const std::string& to : others) {
+      const auto can_relay = [&](const std::string& via) {
+        return via != from && via != to && is_direct(from, via) && is_direct(via, to);
+      };
+      if (last_status(from, to, now) == LinkStatus::relayed &&
+          std::ranges::none_of(others, can_relay))
+        return cat(from, " calls ", to, " through ", node);
+    }
   }
   return {};
 }

@@ -43,7 +43,9 @@ class LinkTable {
   std::vector<std::string> broken_links() const;
   std::vector<std::string> reachable(Time now) const;
   // Returns a sentence if two other members use a relay, and only `node` can be one. Otherwise "".
-  std::string why_needed_as_relay(const std::string& node, Time now) const;
+  // The `absent` members are down or about to stop.
+  std::string why_needed_as_relay(const std::string& node, const std::set<std::string>& absent,
+                                  Time now) const;
 
  private:
   struct Member {
@@ -55,6 +57,9 @@ class LinkTable {
   // Returns what the member has recently said about its link to `node`.
   std::optional<wire::LinkStatus> said(const Member& member, const std::string& node,
                                        Time now) const;
+  // Returns what `from`, which may be this node, has last said about its link to `to`.
+  std::optional<wire::LinkStatus> last_status(const std::string& from, const std::string& to,
+                                              Time now) const;
 
   const std::string self_;
   const Time patience_;

@@ -133,6 +133,15 @@ TEST_F(SteppedLinks, ReportsAboutThisNode_CountOnlyWhileTheyAreFresh) {
   EXPECT_EQ(table.why_excluded(now + 5s), "");
 }
 
+TEST_F(SteppedLinks, RelayOfFourNodes_IsNeededUnlessAnotherMemberCanTakeItsPlace) {
+  table.set_members({"a", "b", "c", "d"}, {"a", "b", "c"});
+  table.on_report("c", {{{"b", LinkStatus::relayed}}}, now);
+  EXPECT_EQ(table.why_needed_as_relay("d", {}, now), "");
+  EXPECT_EQ(table.why_needed_as_relay("a", {"d"}, now), "c calls b through a");
+  table.on_report("c", {{{"a", LinkStatus::relayed}, {"b", LinkStatus::relayed}}}, now);
+  EXPECT_THAT(table.why_needed_as_relay("d", {}, now + 5s), ::testing::EndsWith("through d"));
+}
+
 TEST_F(SteppedLinks, ExclusionThatIsLearnedAfterTheRepair_IsNeverBelieved) {
   working.clear();
   run_for(4s);

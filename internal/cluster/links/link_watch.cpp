@@ -106,6 +106,10 @@ Task<void> LinkWatch::watch(std::string node) {
 
 void LinkWatch::look(const std::string& node, Link& link) {
   const Nanos now = env_.clock.mono();
+  // A decommissioned node exits without a stop notice, because it is no member by then.
+  const metastore::ViewPtr view = metastore_.view();
+  if (const auto* relay = view->members.find(link.route().via); relay != nullptr && relay->draining)
+    (void)link.on_stop_of(relay->id);
   if (const Link::Change change = link.look(now); change != Link::Change::none) {
     const Route& route = link.route();
     peers_.set_route(node, route);

@@ -34,8 +34,9 @@ class LinkWatch final : private peer::LinkObserver {
   std::string why_excluded() const { return table_.why_excluded(env_.clock.mono()); }
   std::vector<std::string> broken_links() const { return table_.broken_links(); }
   std::vector<std::string> reachable() const { return table_.reachable(env_.clock.mono()); }
-  std::string why_needed_as_relay(const std::string& node) const {
-    return table_.why_needed_as_relay(node, env_.clock.mono());
+  std::string why_needed_as_relay(const std::string& node,
+                                  const std::set<std::string>& absent) const {
+    return table_.why_needed_as_relay(node, absent, env_.clock.mono());
   }
   // Ends the detours through that node where the direct route works, and gives their calls time to
   // finish.

@@ -343,7 +343,7 @@ Task<Result<StopVerdict>> Operations::safe_to_stop(std::string node) {
   const metastore::ViewPtr view = consensus_.view();
   if (!view->members.contains(node)) co_return no_member(node);
   co_return check_stop(*view, node, consensus_.raft().configuration, known, absent,
-                       why_needed_as_relay_ ? why_needed_as_relay_(node) : "");
+                       why_needed_as_relay_ ? why_needed_as_relay_(node, absent) : "");
 }
 
 Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint64_t hold_ms) {
@@ -352,8 +352,9 @@ Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint6
     if (!view->members.contains(node)) co_return no_member(node);
     const std::set<std::string> absent = co_await absent_voters(node);
     NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
-    StopVerdict verdict = check_stop(*view, node, consensus_.raft().configuration, known, absent,
-                                     why_needed_as_relay_ ? why_needed_as_relay_(node) : "");
+    StopVerdict verdict =
+        check_stop(*view, node, consensus_.raft().configuration, known, absent,
+                   why_needed_as_relay_ ? why_needed_as_relay_(node, absent) : "");
     if (!only_backlog(verdict)) co_return verdict;
     metastore::Command entry =
         metastore::HoldMember{node, hold_ms, view->versions.members, env_.clock.wall_millis()};

@@ -46,6 +46,8 @@ class Operations {
  public:
   // All references outlive this. `balancer` is never null. `caller` is null on a node without
   // peers.
+  using RelayCheck =
+      std::function<std::string(const std::string& node, const std::set<std::string>& absent)>;
   struct Parts {
     cluster::Consensus& consensus;
     cluster::Leadership& leadership;
@@ -55,7 +57,7 @@ class Operations {
     // Returns this node's drain status on a node that sends no heartbeats; otherwise unset.
     std::function<wire::DrainStatus()> own_status = {};
     // See links::LinkTable. Unset on a node without peers.
-    std::function<std::string(const std::string&)> why_needed_as_relay = {};
+    RelayCheck why_needed_as_relay = {};
   };
   // Sets the function that fetches partition sizes. Until then, plans are made without sizes.
   void ask_sizes(AskSize ask) { ask_size_ = std::move(ask); }
@@ -129,7 +131,7 @@ class Operations {
   peer::Caller* const caller_;
   const std::string node_;
   const std::function<wire::DrainStatus()> own_status_;
-  const std::function<std::string(const std::string&)> why_needed_as_relay_;
+  const RelayCheck why_needed_as_relay_;
   const OperationsOptions options_;
   AskSize ask_size_;
 };

@@ -175,6 +175,22 @@ TEST_F(ReplicaMoves, FactorRisesWhileTheOwnerIsDamaged_EveryCopyIsIntact) {
   for (int i = 1; i <= 4; ++i) EXPECT_TRUE(machine(i).disk().seen_bytes(first) == intact) << i;
 }
 
+TEST_F(ReplicaMoves, RelayOfARepairedLinkIsDecommissioned_TheDetourEndsBeforeItExits) {
+  create({"n3", "n4"});
+  net.block(machine(3).id(), machine(4).id());
+  net.block(machine(4).id(), machine(3).id());
+  sim.run_for(10s);
+  net.heal();
+  sim.run_for(2s);
+  const auto detours_ended = [&] {
+    return machine(3).log().count("calls to a node take the direct route again");
+  };
+  ASSERT_EQ(detours_ended(), 0U);
+  ASSERT_TRUE(on(2, admin(2).decommission("n1", false)).value().accepted);
+  ASSERT_TRUE(sim.run_until([&] { return !machine(1).up(); }, 25s));
+  EXPECT_EQ(detours_ended(), 1U);
+}
+
 TEST_F(ReplicaMoves, DeadNodeHeldOnlyReplicas_ItIsRemovedWithoutAcceptingLoss) {
   create({"n2", "n3", "n4"});
   sim.run_for(30s);

@@ -290,24 +290,36 @@ Task<void> Operator::isolate() {
   cluster_.net.heal();
 }
 
+// In a larger cluster, the link may be that between two zones, and a third zone has one node.
 Task<void> Operator::break_link() {
-  begin(kSilence, {node_, other()});
-  cluster_.net.block(node_, other());
   const bool needs_relay = random_.below(2) == 0;
-  if (needs_relay) cluster_.net.block(other(), node_);
+  std::set<int> zone{node_}, other_zone{other()};
+  std::vector<int> relays = cluster_.joined();
+  std::erase_if(relays, [this](int node) { return node == node_ || node == other(); });
+  if (needs_relay && relays.size() > 1 && random_.below(2) == 0) {
+    for (; relays.size() > 1; relays.pop_back())
+      (relays.size() % 2 == 0 ? zone : other_zone).insert(relays.back());
+  }
+  std::set<int> affected = zone;
+  affected.insert(other_zone.begin(), other_zone.end());
+  begin(kSilence, std::move(affected));
+  for (const int from : zone) {
+    for (const int to : other_zone) {
+      cluster_.net.block(from, to);
+      if (needs_relay) cluster_.net.block(to, from);
+    }
+  }
   const Time began = cluster_.sim.now();
   co_await let_last();
-  if (needs_relay && cluster_.sim.now() > began + 8s) co_await check_relay_is_kept();
+  if (needs_relay && relays.size() == 1 && cluster_.sim.now() > began + 8s)
+    co_await check_relay_is_kept(relays.front());
   cluster_.net.heal();
 }
 
-// Two of three nodes reach each other only through the third, so that one must not stop.
-Task<void> Operator::check_relay_is_kept() {
-  std::vector<int> relays = cluster_.joined();
-  std::erase_if(relays, [this](int node) { return node == node_ || node == other(); });
-  if (relays.size() != 1 || cluster_.newest()->feature_level < kPartialFailuresFeatureLevel)
-    co_return;
-  const std::string& relay = cluster_.machine(relays.front()).host();
+// Some nodes reach each other only through this one, so it must not stop.
+Task<void> Operator::check_relay_is_kept(int node) {
+  if (cluster_.newest()->feature_level < kPartialFailuresFeatureLevel) co_return;
+  const std::string& relay = cluster_.machine(node).host();
   const Reply verdict =
       co_await client_.once({"GET", cat("/v1/cluster/members/", relay, "/safe-to-stop")});
   if (verdict.body["safe"].raw() == "true")

@@ -65,7 +65,7 @@ class Operator {
   Task<void> pause();
   Task<void> isolate();
   Task<void> break_link();
-  Task<void> check_relay_is_kept();
+  Task<void> check_relay_is_kept(int node);
   Task<void> reset_connections();
   Task<void> stall_disk();
   Task<void> fill_disk();
