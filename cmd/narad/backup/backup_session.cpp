@@ -21,6 +21,7 @@ constexpr std::size_t kBackupTextsShown = 20;
 BackupSession::BackupSession(Session& session)
     : session_(session),
       connection_(session.login),
+      has_chosen_(session.env),
       context_{session.env, std::bind_front(&BackupSession::send, this),
                session.args.duration("retry-for"), interrupt_requested} {
   defer_interrupts(kInterrupted);
@@ -33,6 +34,8 @@ BackupSession::BackupSession(Session& session)
 }
 
 Task<Result<std::string>> BackupSession::send(backup::Request request) {
+  // The failed node would hold this request for another timeout.
+  while (is_choosing_) co_await has_chosen_.wait();
   const std::shared_ptr<ServerClient> node = other_node_;
   Client& client = node ? node->client() : session_.client;
   auto answer = co_await client.call(request.method, std::move(request.target),
@@ -50,6 +53,7 @@ Task<void> BackupSession::choose_node_again() {
   co_await fall_back_if_down(session_.env, session_.args, session_.terminal, chosen,
                              ReadyFor::producing);
   is_choosing_ = false;
+  has_chosen_.notify_all();
   if (chosen.server == connection_.server) co_return;
   auto opened =
       ServerClient::open(session_.env, chosen, client_options_of(session_.args, kBackupSession));

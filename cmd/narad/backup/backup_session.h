@@ -8,6 +8,7 @@
 #include "cmd/narad/common/session.h"
 #include "internal/operations/backup/backup_file.h"
 #include "internal/operations/backup/server.h"
+#include "pkg/async/event.h"
 #include "pkg/env/fs.h"
 
 namespace narad::cli {
@@ -40,6 +41,7 @@ class BackupSession {
   Connection connection_;
   std::shared_ptr<ServerClient> other_node_;  // null while the session's own client is used
   bool is_choosing_ = false;
+  Event has_chosen_;
   backup::Context context_;
   std::string_view step_;
   Nanos shown_at_{0};

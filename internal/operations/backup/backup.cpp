@@ -16,6 +16,9 @@ namespace {
 
 constexpr int kTopicsAtOnce = 8;
 constexpr int kPartitionsAtOnce = 2;
+// An application with temporary topics deletes some in every round. To be missed by this many
+// rounds in a row, a job would have to pass through as many deleted topics.
+constexpr int kRoundsOfDeletionsMax = 3;
 
 struct Page {
   BackupPageHead head;
@@ -78,8 +81,7 @@ class Backup {
     NARAD_CO_TRY(co_await for_each_topic("waiting for the WALs", &Backup::read_ends_of_other));
     if (must_stop()) co_return ok();
     NARAD_CO_TRY(co_await copy_records());
-    // Its jobs may have moved beyond the ends of other topics.
-    if (!deleted_.empty()) unfinished_ = "topics were deleted";
+    const bool has_deletions = !deleted_.empty();
     // A definition must not name a topic that the file omits.
     auto& topics = catalog().definitions.topics;
     for (const std::string& name : std::exchange(deleted_, {})) topics.erase(name);
@@ -94,6 +96,10 @@ class Backup {
         }
       }
     }
+    // The jobs of a deleted topic may have moved beyond the ends of other topics.
+    rounds_of_deletions_ = has_deletions && unfinished_.empty() ? rounds_of_deletions_ + 1 : 0;
+    if (rounds_of_deletions_ > 0 && rounds_of_deletions_ < kRoundsOfDeletionsMax)
+      unfinished_ = "topics were deleted";
     co_return ok();
   }
 
@@ -289,7 +295,8 @@ class Backup {
   Names named_;                                // as missing
   // By obstacle: its place in the list of what is missing, and the topics that have met it.
   std::map<std::string, std::pair<std::size_t, Names>> hindered_;
-  std::string unfinished_;  // why another round is needed
+  std::string unfinished_;       // why another round is needed
+  int rounds_of_deletions_ = 0;  // the latest ones in a row that had no other such reason
   std::uint64_t sections_ = 0, offsets_wanted_ = 0, offsets_read_ = 0;
   Nanos began_{0};
 };

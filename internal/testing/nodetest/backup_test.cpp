@@ -271,6 +271,24 @@ TEST_F(LiveBackup, JobWhoseTopicIsDeletedAfterItMoved_IsFoundByAnotherRound) {
   EXPECT_THAT(backlog_of("next"), ElementsAre(0));
 }
 
+TEST_F(LiveBackup, TemporaryTopicsAreDeletedInEveryRound_TheThirdRoundIsTheLast) {
+  begin_backups();
+  produce(1);
+  create("replies-0");
+  for (int round = 0; round < 3; ++round) {
+    before(cat("replies-", round, "/ends"), [this, round] {
+      ASSERT_TRUE(c.on(1, c.broker(1).create_topic(topic_spec(cat("replies-", round + 1), 1))));
+      ASSERT_TRUE(c.on(1, c.broker(1).delete_topic(cat("replies-", round))));
+      c.sim.run_for(1s);
+    });
+  }
+  const backup::BackupReport report = back_up();
+  EXPECT_TRUE(report.is_finished);
+  EXPECT_EQ(report.rounds, 3);
+  remove({"orders"});
+  EXPECT_EQ(restore().value().messages, 1U);
+}
+
 TEST_F(LiveBackup, CopiesThatAnOrderedChildGetsMeanwhile_AreRestoredOnceAndInOrder) {
   begin_backups();
   remove({"orders"});

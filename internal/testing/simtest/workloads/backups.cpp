@@ -86,6 +86,7 @@ struct Family::Backup {
   std::ptrdiff_t batch_lines_max = 0;         // a low limit makes a restore send many requests
   std::map<std::string, SentByRestore> sent;  // by the topic's name in the backup
   int long_outages = 0;
+  std::string temporary;  // a topic that each export finds, and that is deleted just after it
 };
 
 // Jobs move between the steps of the backup.
@@ -105,8 +106,15 @@ Task<Result<std::string>> Family::send_for_backup(Backup& run, backup::Request r
     co_await (this->*one_of(menu))(queue);
     judge_observations();
   }
+  const bool meets_temporary = !run.temporary.empty() && request.target == "/v1/cluster/export";
+  if (meets_temporary) {
+    const Members topic{{"name", json::quote(run.temporary)}};
+    (void)co_await client_.insist({"POST", "/v1/topics", to_json(topic)});
+  }
   Request sent{std::string(to_string(request.method)), request.target, std::move(request.body)};
-  co_return result_of(co_await client_.once(std::move(sent)));
+  const Reply reply = co_await client_.once(std::move(sent));
+  if (meets_temporary) (void)co_await client_.insist({"DELETE", "/v1/topics/" + run.temporary});
+  co_return result_of(reply);
 }
 
 Task<Result<std::string>> Family::send_for_restore(Backup& run, backup::Request request) {
@@ -147,6 +155,7 @@ Task<Result<std::string>> Family::send_for_restore(Backup& run, backup::Request 
 Task<bool> Family::take_backup(Backup& run) {
   backup::BackupOptions options;
   for (const Queue& queue : queues_) options.patterns.push_back(queue.name());
+  if (!run.temporary.empty()) options.patterns.push_back(run.temporary);
   const auto append = [&run](std::string_view text) -> Result<void> {
     run.file += text;
     return ok();
@@ -292,6 +301,7 @@ Task<void> Family::back_up(Queue&) {
   if (backups_ == 2) co_return;
   Backup run(cluster_.client_env());
   run.prefix = cat('r', ++backups_);
+  if (chance(20)) run.temporary = "replies-" + name_;
   for (Queue& queue : queues_) {
     for (const Job* job : queue.open())
       run.open_before.emplace(source_of_pair(queue), job->content.number);
