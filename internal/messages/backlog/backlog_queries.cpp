@@ -69,7 +69,9 @@ void add_to_disks(const Assignment& row, const wire::PartitionBacklog& reported,
     add(replica, row.is_in_sync(replica) ? in_sync : behind);
 }
 
-messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row) {
+// `is_cut_off` says that the other nodes may have gone on without this one, whose id is `self`.
+messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row,
+                              const std::string& self, bool is_cut_off) {
   messages::TopicBacklog total;
   const auto add_space = [&](const wire::PartitionBacklog& reported) {
     add_to_disks(row.assignments[reported.partition.value()], reported, total.on_disks);
@@ -78,8 +80,15 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.held_in = reported.partition;
   };
   for (std::uint32_t p = 0; p < row.assignments.size(); ++p) {
-    // An unused partition is known to be empty, whoever owns it.
-    if (!storage::may_have_records(row.assignments[p])) continue;
+    const Assignment& assignment = row.assignments[p];
+    const bool is_unused = !storage::may_have_records(assignment);
+    const bool may_have_changed =
+        is_unused || (assignment.owner_node == self && row.topic.replicated());
+    if (is_cut_off && may_have_changed) {
+      ++total.partitions_unavailable;
+      continue;
+    }
+    if (is_unused) continue;  // it is known to be empty, whoever owns it
     const wire::PartitionBacklog* reported = find_reported(reports, row, PartitionId(p));
     if (reported == nullptr) {
       ++total.partitions_unavailable;
@@ -183,12 +192,14 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
     if (const auto& report = reports.at(node); !report)
       summary.unavailable_nodes[node] = report.error().text();
   }
-  summary.has_all_consumers = with_consumers && std::ranges::all_of(reports, [](const auto& item) {
-                                return item.second.has_value();
-                              });
+  const auto answered = static_cast<std::size_t>(
+      std::ranges::count_if(reports, [](const auto& item) { return item.second.has_value(); }));
+  summary.has_all_consumers = with_consumers && answered == reports.size();
+  const bool is_cut_off =
+      !metastore_.caught_up() && 2 * answered <= reports.size() && !reports.empty();
   const metastore::ViewPtr view = metastore_.view();
   for (const auto& topic : topics) {
-    summary.topics.push_back(add_up(reports, *topic));
+    summary.topics.push_back(add_up(reports, *topic, node_id_, is_cut_off));
     if (const metastore::TopicRow* parent = view->topics.find(topic->topic.parent);
         parent != nullptr && view->feature_level >= kTrueCountsFeatureLevel)
       summary.topics.back().in_parent = count_in_parent(reports, topic->topic, *parent);

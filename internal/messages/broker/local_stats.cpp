@@ -84,8 +84,11 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   stat.size_bytes = log.bytes;
   if (pin->role) stat.commits_wait = pin->role->why_waiting();
   const delivery::DeliveryStats consumers = pin->delivery->stats();
-  stat.consumers = ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight,
-                                    consumers.delayed,  consumers.exhausted, pin->knows_counts()};
+  // An owner without a leader may have been replaced.
+  const bool is_current = !row->topic.replicated() || metastore_.caught_up();
+  stat.consumers =
+      ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight,
+                       consumers.delayed,  consumers.exhausted, pin->knows_counts() && is_current};
   // A lone segment was last modified by the last commit.
   UnixMillis oldest = log.segments > 1 ? log.oldest_mtime : log.last_commit;
   const seglog::LogViewPtr local = pin->log->view();

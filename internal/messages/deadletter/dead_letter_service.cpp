@@ -83,7 +83,8 @@ void Service::refresh_schedule() {
   const metastore::ViewPtr view = metastore_.view();
   const std::pair versions(view->versions.topics, view->versions.assignments);
   // The state of a node that has just started may name partitions that have moved or were deleted.
-  if (followed_ != versions && metastore_.caught_up()) {
+  const bool has_changed = followed_ != versions && metastore_.caught_up();
+  if (has_changed) {
     followed_ = versions;
     schedule_.follow(*view, node_id_);
     full_pass_due_ = 0ns;
@@ -95,7 +96,8 @@ void Service::refresh_schedule() {
   full_pass_due_ = now + kPassInterval;
   blocked_changed_ = true;
   std::erase_if(failing_, [now](const auto& item) { return now - item.second.last > kRerouteFor; });
-  if (schedule_.empty()) return;
+  // The pass also gives each open partition its rules, which may no longer exhaust any message.
+  if (schedule_.empty() && !has_changed) return;
   std::map<Source, std::uint64_t> waiting;
   for (const auto& partition : local_.exhausted()) {
     waiting.emplace(Source{partition.id, partition.incarnation}, partition.records);

@@ -150,6 +150,21 @@ TEST_F(TrueCounts, HandOverToANodeThatIsStopping_ExhaustedMessagesDoNotCountAsRe
   EXPECT_THAT(*seen, Each(expected));
 }
 
+TEST_F(TrueCounts, LimitOnDeliveriesIsRemoved_ExhaustedMessagesCountAsReady) {
+  begin_counting(1);
+  ASSERT_TRUE(c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))));
+  set(parent, &metastore::TopicPatch::retries,
+      metastore::RetryPatch{.max_deliveries = 1, .dead_letter_topic = "dead"});
+  ASSERT_TRUE(c.on(1, c.broker(1).delete_topic("dead")));
+  produce(1);
+  ASSERT_TRUE(settle(parent, take(parent, 1).at(0), SettleMode::nack));
+  c.sim.run_for(10s);
+  ASSERT_EQ(once_complete().exhausted, 1U);
+  set(parent, &metastore::TopicPatch::retries, metastore::RetryPatch{.max_deliveries = 0});
+  c.sim.run_for(10s);
+  EXPECT_EQ(once_complete().ready(), 1U);
+}
+
 TEST_F(TrueCounts, NewOwnerWaitsForASilentReplica_ReportsNoFigures) {
   begin_counting(3);
   replicate();
@@ -167,6 +182,24 @@ TEST_F(TrueCounts, NewOwnerWaitsForASilentReplica_ReportsNoFigures) {
   for (const int node : {1, 3}) c.machine(node).boot();
   wait_until([&] { return c.all_ready(); });
   EXPECT_EQ(states_of(once_complete()), States(2, 2, 0));
+}
+
+TEST_F(TrueCounts, NodeIsCutOff_ReportsNoFiguresOfWhatTheOthersMayHaveChanged) {
+  begin_counting(3);
+  replicate();
+  const Topic unused = c.on(1, c.broker(1).create_topic(topic_spec("unused", 3))).value();
+  produce(1);
+  c.sim.run_for(5s);
+  ASSERT_EQ(owner_of(c, parent), 2);
+  for (const int node : {1, 3}) {
+    c.net.block(c.machine(2).id(), c.machine(node).id());
+    c.net.block(c.machine(node).id(), c.machine(2).id());
+  }
+  c.sim.run_for(15s);
+  const messages::BacklogSummary summary =
+      c.on(2, c.running(2).node.backlogs().summarize({row_of(parent), row_of(unused)}));
+  for (const messages::TopicBacklog& topic : summary.topics)
+    EXPECT_GT(topic.partitions_unavailable, 0U);
 }
 
 TEST_F(TrueCounts, DelayedJustBeforeACrash_DoNotCountAsReady) {
