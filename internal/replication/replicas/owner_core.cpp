@@ -208,7 +208,8 @@ bool OwnerCore::catches_up(std::size_t i, const Assignment& row) const {
 bool OwnerCore::may_free_unseen(std::size_t i, const Assignment& row,
                                 const seglog::LogView& view) const {
   const Link& link = current().links[i];
-  return link.starts_anew(view) || (!link.end && !row.is_in_sync(follower(i).replica));
+  const bool may_have_missed = !link.end || link.sent.settled_below < view.settled_below;
+  return link.starts_anew(view) || (may_have_missed && !row.is_in_sync(follower(i).replica));
 }
 
 seglog::Position OwnerCore::send_from(std::size_t i, const seglog::LogView& view) const {
@@ -238,7 +239,9 @@ void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::Log
   Link& link = current().links[i];
   const bool anew = link.starts_anew(view);
   describe_log(call, view, log);
-  if (anew || !link.end || !follower(i).has_marker) call.markers = *view.markers;
+  // The follower judges its log only by a call that has the markers.
+  if (anew || !link.end || !follower(i).has_marker || call.lacks_stand_ins)
+    call.markers = *view.markers;
   // A copy of the consumer state must not be ahead of the follower's log.
   const Offset reaches =
       call.chunk ? call.chunk->end : link.end.value_or(seglog::Position{}).offset;
@@ -258,7 +261,8 @@ void OwnerCore::complete_call(std::size_t i, AppendCall& call, const seglog::Log
                view.end(),
                lease_bytes > 0 && call.leases->after == 0,
                call.chunk.has_value(),
-               now};
+               now,
+               view.settled_below};
   if (!call.throttled) link.called_at = now;
 }
 

@@ -214,6 +214,7 @@ class OwnerCore {
     bool all_leases = false;        // the call carried the whole journal of leases
     bool has_chunk = false;
     Nanos at{0};
+    Offset settled_below{0};
   };
   // The calls to one follower.
   struct Link {

@@ -107,6 +107,21 @@ class SteppedOwner : public ::testing::Test {
   OwnerCore core{1s, now};
 };
 
+TEST_F(SteppedOwner, FollowerLeavesTheSetDuringACallAndMissesAFreeing_ItsNextCallMayFreeUnseen) {
+  confirm_all(2);
+  write_up_to(5);
+  call(kB);
+  std::vector<PartitionReplica> members = row.in_sync;
+  std::erase(members, core.follower(kB).replica);
+  apply_in_sync(members);
+  view.settled_below = Offset(2);
+  ASSERT_TRUE(answer(kB, holding(5)));
+  EXPECT_TRUE(core.may_free_unseen(kB, row, view));
+  EXPECT_FALSE(core.may_free_unseen(kC, row, view));
+  confirm(kB, 5);
+  EXPECT_FALSE(core.may_free_unseen(kB, row, view));
+}
+
 TEST_F(SteppedOwner, MergeWaitsForACommitThatNeedsAFollower_ItIsAdmittedWithoutTheAcks) {
   apply_in_sync({on("a"), on("b")});
   core.set_consumers("acks");
