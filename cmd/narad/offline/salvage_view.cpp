@@ -157,6 +157,11 @@ std::string SalvageReport::text() const {
     if (count > 0) out += cat(label, counted(count, "record"), what, ".\n");
   };
   add(sent_earlier, "Skipped ", " that an earlier run had sent");
+  if (sent_earlier > 0) {
+    out +=
+        "If the topic has lost records since then, as in a promotion, delete the progress file "
+        "and run the command again.\n";
+  }
   add(possibly_repeated, "Sent ", " again after a failed attempt, which may have stored them too");
   add(duplicates, "The topic dropped ", " that its deduplication window held already");
   if (!complete) {

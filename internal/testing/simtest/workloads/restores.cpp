@@ -38,7 +38,7 @@ std::optional<salvage::Record> find_record(const Cluster& cluster,
 
 // A salvage of unfinished work must include the acked messages that a child has yet to get.
 void Family::check_salvage_for_child() {
-  // The replicas need a moment to store the cursor of a new child.
+  // The replicas need a moment to store the cursor of a new child, or of a new partition.
   if (child_ == nullptr || top().child() != child_ || now() < linked_at_ + 2s ||
       cluster_.judge.has_failure_in({0s, now()}))
     return;
@@ -54,6 +54,11 @@ void Family::check_salvage_for_child() {
   });
   if (jobs.empty()) return;
   Job& job = *jobs.front();
+  if (std::ranges::none_of(top().all(), [&](const Job* other) {
+        return other->place && other->place->partition == job.place->partition &&
+               other->seen_at < now() - 2s;
+      }))
+    return;
   const std::string name =
       cat("/topics/", top().name(), '/',
           partition_directory_name(PartitionId(static_cast<std::uint32_t>(job.place->partition))));
