@@ -24,9 +24,8 @@ std::uint32_t count_owners(const metastore::TopicRow& row) {
   return std::max(static_cast<std::uint32_t>(owners.size()), 1U);
 }
 
-delivery::LeasesElsewhere leases_beside(std::uint32_t partition,
-                                        std::span<const FairTurns::Source> sources) {
-  delivery::LeasesElsewhere leases;
+LeasesElsewhere leases_beside(std::uint32_t partition, std::span<const FairTurns::Source> sources) {
+  LeasesElsewhere leases;
   for (const FairTurns::Source& source : sources) {
     if (source.id == partition) continue;
     for (unsigned priority = kFirstPriority; priority <= kLastPriority; ++priority) {

@@ -93,12 +93,6 @@ struct DeliveryConfig {
   std::shared_ptr<MemoryBudget> key_memory;     // null: no limit
 };
 
-// The running leases in the other partitions of a fair topic, as far as one owner knows them.
-struct LeasesElsewhere {
-  ByPriority<std::uint32_t> held, debt;  // in that owner's partitions, as in FairOffer::Line
-  std::uint32_t owners = 1;              // of the topic
-};
-
 struct ConsumeOptions {
   std::size_t records_max = 1;                 // at least 1
   std::uint64_t bytes_max = 16 * 1024 * 1024;  // of keys and payloads; one record may exceed it

@@ -78,6 +78,12 @@ struct ByPriority {
   std::array<T, kLastPriority> each = {};
 };
 
+// The running leases in the other partitions of a fair topic, as far as one owner knows them.
+struct LeasesElsewhere {
+  ByPriority<std::uint32_t> held, debt;  // in that owner's partitions, as in FairOffer::Line
+  std::uint32_t owners = 1;              // of the topic
+};
+
 // What a partition, or all partitions of an owner, would lease next.
 struct FairOffer {
   // The messages of one priority.

@@ -264,7 +264,7 @@ ReserveOutcome FairSelector::select_by_key(const ConsumeOptions& options, Select
     return std::nullopt;
   };
   out.keeps_order = true;
-  keys_->set_elsewhere(options.elsewhere.held, options.elsewhere.debt, options.elsewhere.owners);
+  keys_->set_elsewhere(options.elsewhere);
   for (std::uint64_t turn = 0; turn < count; ++turn) {
     if (is_spare) keys_->count_spare_turn(terms.worst.priority);
     if (const std::optional<FairTable::Choice> choice = next_fetched()) {

@@ -435,13 +435,14 @@ Offset FairTable::next_of(const Key& key, const Lane& lane) const {
 const FairTable::Lane& FairTable::lane_for(const Key& key, const Lane& turn) const {
   if (key.limited_for == 0) return turn;
   const std::uint64_t free =
-      (lines_[turn.priority].held + held_elsewhere_[turn.priority]) / (kSpareEvery - 1);
+      (lines_[turn.priority].held + elsewhere_.held[turn.priority]) / (kSpareEvery - 1);
   const Lane* served = &turn;
   std::uint64_t place = 0;
   for (const Lane& worse : key.lanes) {
     if (worse.priority <= turn.priority || worse.size() == 0) continue;
-    const std::uint64_t debt = lines_[worse.priority].debt + debt_elsewhere_[worse.priority];
-    const std::uint64_t due = due_turn(0, (debt - std::min(debt, free)) * owners_, ++place);
+    const std::uint64_t debt = lines_[worse.priority].debt + elsewhere_.debt[worse.priority];
+    const std::uint64_t due =
+        due_turn(0, (debt - std::min(debt, free)) * elsewhere_.owners, ++place);
     if ((worse.passed + 1) / kSpareEvery >= due) served = &worse;
   }
   return *served;

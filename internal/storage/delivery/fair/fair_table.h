@@ -46,13 +46,8 @@ class FairTable {
   // anyway.
   void save_memory(bool saves) { saves_memory_ = saves; }
   // The leases in the owner's other partitions count when a key at its limit would give a turn to a
-  // worse priority. `owners` is the number of the topic's owners.
-  void set_elsewhere(const ByPriority<std::uint32_t>& held, const ByPriority<std::uint32_t>& debt,
-                     std::uint32_t owners) {
-    held_elsewhere_ = held;
-    debt_elsewhere_ = debt;
-    owners_ = owners;
-  }
+  // worse priority.
+  void set_elsewhere(const LeasesElsewhere& leases) { elsewhere_ = leases; }
 
   // REQUIRES: the scan begins where the last one ended, or later.
   void add(const KeyScan& scan);
@@ -247,8 +242,7 @@ class FairTable {
   LeaseTable& table_;
   FairRules rules_;
   KeyBucket first_bucket_;
-  ByPriority<std::uint32_t> held_elsewhere_{}, debt_elsewhere_{};
-  std::uint32_t owners_ = 1;
+  LeasesElsewhere elsewhere_;
   std::uint64_t share_ = UINT64_MAX;  // of the partition's leases, for one key
   Nanos now_{0};
   Offset end_{0};  // of the records that were added
