@@ -158,6 +158,7 @@ class Queue {
   Promise promise_of_refusal(const Job& job, const Response& response) const;
   Time backoff_after(std::int64_t failures) const;
   bool may_die(const Job& job) const;
+  bool may_have_died_unseen(const Job& job);
   bool must_die(const Job& job) const;
   unsigned states(const Job& job, Span span) const;
 

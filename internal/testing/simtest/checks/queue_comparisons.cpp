@@ -56,11 +56,17 @@ void Queue::compare_notes(Job& job, const Sighting& seen, Span span) {
   judge_.reach.hit("seen: a holder", seen.has_holder ? 1 : 0);
 }
 
+// Whether a lease that no worker has seen may have used up the message's last delivery.
+bool Queue::may_have_died_unseen(const Job& job) {
+  return settings_.deliveries_max > 0 && job.failures_max + 1 >= settings_.deliveries_max &&
+         judge_.is_covered(breach_of(kNoFailureAdded, job));
+}
+
 // A message that was stored before the peek, and is still there, was there all the time.
 void Queue::compare_concurrent(const std::set<std::size_t>& listed, Span span) {
   for (Job* job : open()) {
     if (job->seen_at >= span.from || !is_steady(*job) || job->may_be_carried ||
-        listed.contains(job->content.number))
+        listed.contains(job->content.number) || may_have_died_unseen(*job))
       continue;
     Breach breach = breach_of(kPeekIsWhole, *job);
     breach.moments.push_back({Moment::Of::sighting, span});
@@ -77,7 +83,8 @@ void Queue::compare(Job& job, const std::string& state, Span span,
     // The peek has named no partition as unavailable, so it must show what has been committed.
     Breach breach = breach_of(kPeekIsWhole, job);
     breach.moments.push_back({Moment::Of::sighting, span});
-    if (job.place && is_steady(job) && !job.may_be_carried && !judge_.is_covered(breach))
+    if (job.place && is_steady(job) && !job.may_be_carried && !judge_.is_covered(breach) &&
+        !may_have_died_unseen(job))
       return broken(breach, job, cat("the peek began at ", show(span.from)));
     if (job.arrives < span.from)
       differences.push_back({this, number, kNotLost, "it is in no topic"});
