@@ -24,6 +24,7 @@ using binary::Out;
 // The kind of a commit, unless it is 0. A release that does not know a kind refuses the commit.
 constexpr std::uint8_t kCommitRerouted = 1;  // never raises the origin's mark either
 constexpr std::uint8_t kCommitKeepsMark = 2;
+constexpr std::uint8_t kCommitStepUnit = 4;    // times the CommitStep, added to the kind
 constexpr std::uint8_t kCommitWithIds = 0x80;  // added to the kind
 
 // Added to the mode of a settle request that has the fields of feature level 10.
@@ -205,7 +206,8 @@ std::string encode(const CommitCall& call) {
   const int kind = call.batch.rerouted     ? kCommitRerouted
                    : call.batch.keeps_mark ? kCommitKeepsMark
                                            : 0;
-  out.u8(static_cast<std::uint8_t>(kind | (with_ids ? kCommitWithIds : 0)));
+  const int step = static_cast<int>(call.batch.step) * kCommitStepUnit;
+  out.u8(static_cast<std::uint8_t>(kind | step | (with_ids ? kCommitWithIds : 0)));
   out.number(call.batch.records.size());
   for (const CommitRecord& r : call.batch.records) {
     out.number(r.sequence.value());
@@ -228,8 +230,9 @@ Result<CommitCall> decode_commit(std::string_view body) {
   call.batch.origin = OriginId(in.u64());
   const std::uint8_t first = in.u8();
   const bool with_ids = (first & kCommitWithIds) != 0;
-  const int kind = first & ~kCommitWithIds;
-  if (kind > kCommitKeepsMark) in.fail();
+  const int kind = first % kCommitStepUnit;
+  call.batch.step = static_cast<CommitStep>((first & ~kCommitWithIds) / kCommitStepUnit);
+  if (kind > kCommitKeepsMark || call.batch.step > CommitStep::redrive) in.fail();
   call.batch.rerouted = kind == kCommitRerouted;
   call.batch.keeps_mark = kind == kCommitKeepsMark;
   const std::size_t count = in.count(12);

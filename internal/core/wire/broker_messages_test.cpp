@@ -182,6 +182,17 @@ TEST(BrokerMessages, CommitThatKeepsTheMark_IsNotTakenForARerouteOrAPlainCommit)
   EXPECT_FALSE(read.rerouted);
 }
 
+TEST(BrokerMessages, StepOfACommit_ComesBackBesideItsKind) {
+  CommitCall call = commit_call();
+  for (const CommitStep step : {CommitStep::produce, CommitStep::dead_letter_of_parent,
+                                CommitStep::copy_to_child, CommitStep::redrive}) {
+    call.batch.step = step;
+    const CommitBatch read = decode_commit(encode(call)).value().batch;
+    EXPECT_EQ(read.step, step);
+    EXPECT_EQ(read.rerouted, call.batch.rerouted);
+  }
+}
+
 TEST(BrokerMessages, Answers_ComeBackWhole) {
   const ReceiptHandle handle{PartitionId(2), Offset(1000), 0x8000000000000001u};
   const std::string payload("\xff\x00\n{", 4);

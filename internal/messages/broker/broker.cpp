@@ -448,6 +448,8 @@ Task<Result<CommitOutcome>> Broker::commit(TopicPartition partition, CommitBatch
   NARAD_CO_TRY(auto topic, row(partition.topic, batch.incarnation));
   NARAD_CO_TRY(std::string owner, owner_of(*topic, partition.partition));
   PossibleDuplicates duplicates(on_duplicates_, topic->topic, batch);
+  // An owner of an earlier release would refuse a commit that names its step.
+  if (view()->feature_level < kStragglersFeatureLevel) batch.step = CommitStep::produce;
   // A replicated partition that cannot commit says so or fails over, so a late answer means load.
   const Nanos usual_deadline = topic->topic.replication_factor > 1 ? 60s : 10s;
   const auto send = [&] {

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/messages/attributes.h"
-#include "internal/core/model/topics/topic.h"
 #include "internal/storage/partitions/follower_room.h"
 #include "internal/storage/partitions/partitions.h"
 #include "pkg/env/blocking.h"
@@ -21,17 +19,6 @@ struct Volume {
   DiskRoom disk;
 };
 
-CommitStep step_of(const CommitBatch& batch, const Topic& topic) {
-  if (batch.origin != OriginId(0) || batch.records.empty()) return CommitStep::produce;
-  const std::string& encoded = batch.records.front().message->attributes;
-  if (!encoded.empty() && is_returned(encoded)) return CommitStep::redrive;
-  if (!encoded.empty() && !decode_attributes(encoded).origins.empty())
-    return CommitStep::dead_letter;
-  if (!topic.parent.empty()) return CommitStep::copy_to_child;
-  // Only the producers of a topic with a window pass no WAL.
-  return topic.ordering.deduplicates() ? CommitStep::produce : CommitStep::redrive;
-}
-
 Error no_room(std::string why) {
   return Error(Errc::unavailable, std::move(why)).with_reason(reasons::kNoRoom);
 }
@@ -39,10 +26,10 @@ Error no_room(std::string why) {
 }  // namespace
 
 // A batch that comes straight from a producer cannot be halved.
-CommitRoom::Claim::Claim(CommitRoom& room, const CommitBatch& batch, const Topic& topic)
+CommitRoom::Claim::Claim(CommitRoom& room, const CommitBatch& batch)
     : room_(room),
       claimed_(room.claimed_),
-      step_(step_of(batch, topic)),
+      step_(batch.step),
       can_shrink_(batch.records.size() > 1 &&
                   (step_ != CommitStep::produce || batch.origin != OriginId(0))) {
   for (const CommitRecord& record : batch.records) bytes_ += record.message->bytes();

@@ -14,10 +14,6 @@
 #include "pkg/async/task.h"
 #include "pkg/env/env.h"
 
-namespace narad {
-struct Topic;
-}
-
 namespace narad::storage {
 struct OpenPartition;
 }
@@ -31,7 +27,7 @@ class CommitRoom {
   // Counts the bytes of a commit until they are on the disk.
   class Claim {
    public:
-    Claim(CommitRoom& room, const CommitBatch& batch, const Topic& topic);
+    Claim(CommitRoom& room, const CommitBatch& batch);
     ~Claim() { *claimed_ -= counted_; }
     Claim(const Claim&) = delete;
 

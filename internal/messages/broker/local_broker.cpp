@@ -420,7 +420,7 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
   NARAD_CO_TRY(const auto target, row(id.topic, batch.incarnation));
-  CommitRoom::Claim claim(room_, batch, target->topic);
+  CommitRoom::Claim claim(room_, batch);
   if (feature_level() >= kStragglersFeatureLevel && !claim.is_known_to_fit(*pin.shared())) {
     NARAD_CO_TRY(co_await claim.measure(pin.shared()));
   }

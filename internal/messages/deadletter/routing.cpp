@@ -31,11 +31,13 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
                      shell_command("narad topic edit", {source},
                                    cat("--dead-letter-topic ", shell_quote(name)))));
   }
-  return Target{name,
-                target->topic.incarnation,
-                target->topic.partitions,
-                {},
-                target->topic.ordering.deduplicates()};
+  return Target{
+      name,
+      target->topic.incarnation,
+      target->topic.partitions,
+      {},
+      target->topic.ordering.deduplicates(),
+      row->topic.children.empty() ? CommitStep::dead_letter : CommitStep::dead_letter_of_parent};
 }
 
 void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin, bool deduplicated) {
@@ -72,6 +74,7 @@ std::vector<Part> split(std::vector<StoredRecord> records, const Target& target,
       to = present[one_of(present.size()).value()];
     Part& part = by_partition[to];
     part.offsets.push_back(record.offset);
+    part.commit.step = target.step;
     auto message = std::make_shared<const Message>(
         Message{target.incarnation, target.topic, to, std::move(record.key), now,
                 std::move(record.payload), record.id, std::move(record.attributes)});

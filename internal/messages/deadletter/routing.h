@@ -18,6 +18,7 @@ struct Target {
   std::uint32_t partitions = 0;
   std::vector<PartitionId> away = {};  // those that take no commits, ascending
   bool deduplicates = false;           // its keys must then stay in their partitions
+  CommitStep step = CommitStep::dead_letter;
 };
 
 // Returns the dead-letter topic of that incarnation of `source`. Errors: not_found if the source

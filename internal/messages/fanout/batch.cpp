@@ -125,6 +125,7 @@ std::vector<Part> Batch::parts(const Progress& progress, const CursorSpec& curso
   for (auto& [partition, part] : by_partition) {
     part.partition = partition;
     part.commit.incarnation = cursor.child_incarnation;
+    part.commit.step = CommitStep::copy_to_child;
     parts.push_back(std::move(part));
   }
   return parts;

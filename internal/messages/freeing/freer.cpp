@@ -48,6 +48,11 @@ bool needs_visits(const Topic& topic) {
                       topic.ordering.deduplicates()));
 }
 
+bool is_redriven(const Topic& topic, PartitionId partition) {
+  return !topic.redrives.empty() && topic.redrives.back().running() &&
+         topic.redrives.back().partition == partition.value();
+}
+
 bool has_same_children(const metastore::State& a, const metastore::State& b,
                        const std::string& topic) {
   return fanout::links_of(a, topic) == fanout::links_of(b, topic);
@@ -332,6 +337,7 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
   if (std::exchange(entry.floor, floor_of(log)) != floor_of(log))
     entry.floor_since = env_.clock.mono();
   terms.floor_moves = terms.has_stand_ins && env_.clock.mono() < entry.floor_since + kFloorRest;
+  terms.is_redriven = terms.has_stand_ins && is_redriven(topic, id.partition);
   Plan planned = plan_freeing(log, terms);
   // Freeing goes first, and its end brings another visit.
   if (planned.free_below <= log.oldest() && !planned.to_measure.empty()) {
@@ -416,7 +422,10 @@ void Freer::schedule_next_visit(const Visit& visit, const Terms& terms, Entry& e
                std::max<std::int64_t>({*kept_ms, window_ms, kSealInterval.count()}));
   }
   if (plan.in_window) visit_when(*plan.in_window, terms.window_after, window_ms);
-  if (plan.awaits_floor) entry.due = std::min(entry.due, entry.floor_since + kFloorRest);
+  if (plan.awaits_floor) {
+    entry.due = std::min(entry.due,
+                         terms.is_redriven ? now + kFreeingRetry : entry.floor_since + kFloorRest);
+  }
   if (visit.row.freeze_armed && terms.has_stand_ins)
     entry.due = std::min(entry.due, now + kFreeingRetry);
   if (plan.awaits_upload) entry.due = std::min(entry.due, now + kFreeingRetry);

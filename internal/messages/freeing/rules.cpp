@@ -127,7 +127,8 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
       plan.lacks_room = true;
       break;
     }
-    if (terms.floor_moves && !is_short && !is_worth(freed - std::min(freed, passed))) {
+    const bool may_wait = terms.is_redriven || (terms.floor_moves && !is_short);
+    if (may_wait && !is_worth(freed - std::min(freed, passed))) {
       plan.awaits_floor = true;
       continue;
     }

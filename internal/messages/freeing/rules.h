@@ -62,6 +62,9 @@ struct Terms {
   bool has_stand_ins = false;
   // Whether the floor has risen lately. What it has passed then needs no copy to be freed soon.
   bool floor_moves = false;
+  // Whether a redrive is passing through the log. It takes the oldest messages first, and could
+  // not free them if they were at the end, so a copy does not help even if space is short.
+  bool is_redriven = false;
   std::uint64_t gain_min = 0;        // bytes that are worth a seal or a carry
   std::uint64_t carried_bytes = 0;   // of each record of the last carry
   std::uint64_t room = UINT64_MAX;   // by how many bytes a carry may fill a disk for a moment

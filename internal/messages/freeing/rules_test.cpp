@@ -272,6 +272,14 @@ TEST(FreeingRules, CarryOnAFullDisk_TakesASmallGainButNeedsRoomForItsCopies) {
   EXPECT_EQ(plan_freeing(log, terms).carry_below, Offset(0));
 }
 
+TEST(FreeingRules, SegmentThatARedriveIsPassingThrough_IsNotCopiedEvenIfSpaceIsShort) {
+  Terms terms{.wanted = Offset(400), .may_carry = true, .has_stand_ins = true, .gain_min = 100};
+  EXPECT_EQ(plan_freeing(acked_below(40), terms).carry_below, Offset(100));
+  terms.is_redriven = true;
+  EXPECT_EQ(plan_freeing(acked_below(40), terms).carry_below, Offset(0));
+  EXPECT_GT(plan_freeing(all_acked_but(40, 50), terms).carry_below, Offset(0));
+}
+
 TEST(FreeingRules, Carry_StopsBeforeWhatItCannotFree) {
   LogFacts log = all_acked_but(10, 11);
   log.slowest_child = {"feed", Offset(250)};

@@ -33,6 +33,14 @@ Nanos share_of_rate(const Redrive& redrive, const PeekPage& page) {
          static_cast<std::int64_t>(redrive.order.rate);
 }
 
+// A redrive may use the last room only if that room is sure to return. A parent frees nothing until
+// its children have made their copies, which need room too. So the source must give it back.
+CommitStep step_of(const Topic& from, const RedriveOrder& order, const Topic& to) {
+  const bool frees_source =
+      order.ids.empty() && order.filter.empty() && from.freed_after_ms() && from.children.empty();
+  return frees_source || to.children.empty() ? CommitStep::redrive : CommitStep::produce;
+}
+
 // The records that this node's steps have skipped in [from, to) of a redrive's present partition.
 struct SkippedRecords {
   RaftIndex redrive{0};
@@ -299,6 +307,8 @@ Task<Result<void>> Redriver::sort_out(Step& step, std::vector<PeekedRecord> reco
     --room;
     part.handles.push_back(handle);
     part.commit.incarnation = message->incarnation;
+    part.commit.step =
+        step_of(step.row->topic, step.redrive.order, view->topics.get(message->topic)->topic);
     // The sequence only has to ascend: the owner ignores it for origin 0.
     part.commit.records.push_back({Sequence(part.handles.size()), message});
     step.bytes += message->bytes();

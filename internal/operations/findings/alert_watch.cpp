@@ -214,9 +214,9 @@ const std::vector<AlertRule> kAlertRules = {
      0,
      5s,
      {Severity::warning, "dead_letters_stuck", "Messages cannot reach their dead-letter topic.",
-      "The node's log gives the cause. If a disk is nearly full, free space. Otherwise repair that "
-      "topic, or name another with narad topic edit "
-      "TOPIC --dead-letter-topic NAME."}},
+      "The node's log gives the cause. If a disk is nearly full, free space, or let workers have "
+      "the messages again with narad topic edit TOPIC --max-deliveries 0. Otherwise repair that "
+      "topic, or name another with narad topic edit TOPIC --dead-letter-topic NAME."}},
     {"NaradTopicFull",
      read_full_topics,
      Test::rose,

@@ -1,18 +1,15 @@
 #pragma once
 // RoomDemand decides whether a disk has room for a commit. The same rule applies to the owner and
 // to its followers. Pure. See docs/internals/freeing.md.
-#include <algorithm>
+#include <array>
 #include <cstdint>
 #include <string>
 
 #include "internal/core/model/disks/disk_space.h"
+#include "internal/core/model/messages/message.h"
 #include "pkg/base/text.h"
 
 namespace narad {
-
-// The steps of a message's way, from the last to the first. A step's source can be freed only after
-// the step. So each step must leave more room than the next one, or it would block that one.
-enum class CommitStep : std::uint8_t { redrive, dead_letter, copy_to_child, produce };
 
 struct RoomDemand {
   CommitStep step = CommitStep::produce;
@@ -20,9 +17,12 @@ struct RoomDemand {
   bool can_shrink = false;    // its sender halves it after a refusal
   std::uint64_t running = 0;  // the bytes of the owner's other commits
 
-  // Returns the bytes that the commit must leave free.
+  // Returns the bytes that the commit must leave free. A step must leave more than each later step
+  // that has to happen before its records can be freed, or it would block that one. A redrive has
+  // more than a segment to itself, because its source is freed by whole segments.
   constexpr std::uint64_t kept(DiskRoom disk) const {
-    return kept_for_freeing(disk.total) * (4 + static_cast<std::uint64_t>(step)) / 4;
+    constexpr std::array<std::uint64_t, 5> kSixteenths{33, 30, 28, 25, 16};  // by CommitStep
+    return kept_for_freeing(disk.total) * kSixteenths.at(static_cast<std::size_t>(step)) / 16;
   }
   // Other owners may be writing to the same disk, so batches get smaller as the disk fills.
   constexpr std::uint64_t needed() const { return running + (can_shrink ? 8 : 1) * bytes; }
@@ -42,7 +42,7 @@ struct RoomDemand {
 // An owner that is short of room gives way to followers that have ample room. The gap between the
 // two keeps equally full disks from passing a partition around.
 constexpr bool is_short_of_room(DiskRoom disk) {
-  return disk.available < 2 * kept_for_freeing(disk.total);
+  return disk.available < kept_for_freeing(disk.total) * 9 / 4;
 }
 constexpr bool has_ample_room(DiskRoom disk) {
   return disk.available >= 3 * kept_for_freeing(disk.total);

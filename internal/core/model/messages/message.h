@@ -45,6 +45,16 @@ struct DurableRecord {
   MessagePtr message;
 };
 
+// The step of their way that a commit takes messages through. It decides how much of a disk the
+// commit may use (disks/room_demand.h). The values are sent between nodes.
+enum class CommitStep : std::uint8_t {
+  produce,
+  dead_letter_of_parent,  // from a topic with children
+  copy_to_child,
+  dead_letter,
+  redrive
+};
+
 // One batch that a dispatcher sends to a partition's owner. All records have the same topic,
 // incarnation and origin, and their sequences ascend.
 struct CommitBatch {
@@ -56,6 +66,7 @@ struct CommitBatch {
   // The sender cannot vouch for the origin's earlier records. The batch is checked for duplicates,
   // but does not raise the origin's mark. Needs feature level 7.
   bool keeps_mark = false;
+  CommitStep step = CommitStep::produce;
 };
 
 // Where a topic with a deduplication window has stored a message, or the original of a duplicate.

@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "internal/core/model/disks/room_demand.h"
 #include "pkg/base/text.h"
 #include "pkg/json/writer.h"
 
@@ -15,6 +16,13 @@ constexpr const char* kOtherData = "/other";
 constexpr std::uint64_t kSmallDiskBytes = 64U << 20U;
 constexpr Time kChildDelay = 30s;
 
+std::uint64_t metadata_bytes(sim::SimFs& disk) {
+  std::uint64_t bytes = 0;
+  for (const std::string& path : disk.all_paths())
+    bytes += path.starts_with("/data/metastore/") ? disk.seen_size(path) : 0;
+  return bytes;
+}
+
 class Outage {
  public:
   explicit Outage(Cluster& cluster)
@@ -26,9 +34,13 @@ class Outage {
   Task<void> create(std::string name, Members settings);
   Task<void> create_topics();
   void shrink_disks();
+  void offset_metadata();
   Task<bool> send();
   Task<bool> work(std::string topic, std::string mode);
   Task<void> fill_disks();
+  void leave_only_room_of_producers();
+  Task<void> redrive_some();
+  Task<void> remove_limit_if_blocked();
   Task<bool> redrive();
   Task<void> recover();
 
@@ -38,6 +50,8 @@ class Outage {
   const bool has_child_ = random_.below(2) == 0;
   const std::uint64_t job_bytes_ = 4'000U << random_.below(4);
   std::uint64_t sent_ = 0;
+  std::vector<std::string> chosen_ids_;                  // of some rejected jobs, as JSON
+  std::map<int, std::uint64_t> other_bytes_;             // by node, with those of its metadata
   std::map<std::string, std::set<std::string>> undone_;  // the keys of the jobs, by topic
   Json redrive_;                                         // the latest
 };
@@ -65,13 +79,25 @@ Task<void> Outage::create_topics() {
 
 // Small disks with other data on them keep the run short.
 void Outage::shrink_disks() {
-  const std::uint64_t percent_left = random_.range(10, 20);
+  const std::uint64_t percent_left = random_.range(10, 30);
   for (const int node : cluster_.joined()) {
     sim::SimFs& disk = cluster_.machine(node).disk();
     const std::uint64_t total = std::max(kSmallDiskBytes, 2 * disk.used_bytes());
-    const std::uint64_t other = total / 100 * (100 - percent_left) - disk.used_bytes();
     disk.faults.capacity_bytes = total;
-    NARAD_ASSERT(disk.open(kOtherData, OpenMode::create).value()->allocate(other));
+    other_bytes_[node] =
+        total / 100 * (100 - percent_left) - disk.used_bytes() + metadata_bytes(disk);
+  }
+  offset_metadata();
+}
+
+// SQLite's files vary by megabytes, which would be negligible on a disk of a real size.
+void Outage::offset_metadata() {
+  for (const auto& [node, bytes] : other_bytes_) {
+    sim::SimFs& disk = cluster_.machine(node).disk();
+    const auto other = disk.open(kOtherData, OpenMode::create);
+    const std::uint64_t wanted = bytes - metadata_bytes(disk);
+    NARAD_ASSERT(wanted < disk.seen_size(kOtherData) ? other.value()->truncate(wanted)
+                                                     : other.value()->allocate(wanted));
   }
 }
 
@@ -96,11 +122,13 @@ Task<bool> Outage::send() {
 
 // Returns whether it has got any job.
 Task<bool> Outage::work(std::string topic, std::string mode) {
+  offset_metadata();
   const Reply got = co_await client_.once({"GET", path(topic) + "/consume?max=50&wait=200ms"});
   std::vector<std::string> handles;
   for (const Json& message : got.body["messages"].items()) {
     handles.push_back(message["receipt_handle"].raw());
     if (mode == "ack") undone_[topic].erase(message["key"].text());
+    if (mode == "reject" && random_.below(6) == 0) chosen_ids_.push_back(message["id"].raw());
   }
   if (handles.empty()) co_return false;
   const Members body{{"mode", json::quote(mode)}, {"handles", to_json(handles)}};
@@ -116,12 +144,43 @@ Task<void> Outage::fill_disks() {
     if (keeps_up) (void)co_await work(kJobs, "reject");
     co_await client_.wait(refusals > 0 ? 500ms : 50ms);
   }
+  if (!keeps_up && random_.below(2) == 0) leave_only_room_of_producers();
   for (const Time until = cluster_.sim.now() + 10s; cluster_.sim.now() < until;)
     (void)co_await work(kJobs, "reject");
 }
 
+// The WAL refuses messages earlier than a partition does, unless it is on another volume.
+void Outage::leave_only_room_of_producers() {
+  for (auto& [node, bytes] : other_bytes_) {
+    const DiskSpace space = cluster_.machine(node).disk().space("/").value();
+    bytes += space.available - std::min(space.available, RoomDemand().kept({space.total}));
+  }
+}
+
+// Such a redrive leaves too much in its source for anything to be freed there.
+Task<void> Outage::redrive_some() {
+  chosen_ids_.resize(std::min<std::size_t>(chosen_ids_.size(), 1000));
+  const std::string redrives = path(kDead) + "/redrives";
+  const Members order{{"ids", to_json(chosen_ids_)}};
+  const Reply started = co_await client_.insist({"POST", redrives, to_json(order)});
+  co_await client_.wait(5s);
+  if (started.status == 202)
+    (void)co_await client_.insist({"DELETE", cat(redrives, '/', started.body["id"].number())});
+}
+
+// The manual's remedy for jobs whose dead letters do not fit. It needs no room.
+Task<void> Outage::remove_limit_if_blocked() {
+  const Reply backlog = co_await client_.insist({"GET", "/v1/backlog"});
+  for (const Json& topic : backlog.body["topics"].items()) {
+    if (topic["name"].text() != kJobs || topic["exhausted"].number() == 0) continue;
+    (void)co_await client_.insist({"PATCH", path(kJobs), R"({"max_deliveries":0})"});
+    cluster_.judge.reach.hit("seen: dead letters that do not fit");
+  }
+}
+
 // Starts a redrive unless one runs. Returns whether more messages have moved since the last call.
 Task<bool> Outage::redrive() {
+  offset_metadata();
   const std::string redrives = path(kDead) + "/redrives";
   const bool runs = redrive_["state"].text() == "running";
   const std::int64_t moved = runs ? redrive_["moved"].number() : 0;
@@ -132,14 +191,19 @@ Task<bool> Outage::redrive() {
 }
 
 Task<void> Outage::recover() {
+  const bool begins_with_some = !chosen_ids_.empty() && random_.below(3) == 0;
+  if (begins_with_some) co_await redrive_some();
   // A redrive needs no workers, because it frees as much as it writes.
-  bool has_workers = has_child_ || random_.below(2) == 0;
+  bool has_workers = has_child_ || begins_with_some || random_.below(2) == 0;
   std::optional<Patience> patience;
+  Time advanced_at = cluster_.sim.now();
   while (!undone_[kJobs].empty() || !undone_[kChild].empty()) {
     bool advances = co_await redrive();
     has_workers = has_workers || redrive_["state"].text() == "done";
     if (has_workers) advances |= co_await work(kJobs, "ack");
     if (has_child_) advances |= co_await work(kChild, "ack");
+    if (advances) advanced_at = cluster_.sim.now();
+    if (cluster_.sim.now() > advanced_at + kChildDelay) co_await remove_limit_if_blocked();
     if (advances || !patience) patience.emplace(cluster_, kSettlingTime + kChildDelay);
     if (co_await patience->again()) continue;
     co_await client_.give_up(cat("no progress: after an outage has filled the disks, ",
