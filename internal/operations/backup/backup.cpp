@@ -73,7 +73,10 @@ class Backup {
 
   // Each step ends for all topics before the next begins.
   Task<Result<void>> run_round() {
-    NARAD_CO_TRY(co_await for_each_topic("reading positions", &Backup::read_positions));
+    // With the old positions, a job stays in the file in each topic in which a round has found it.
+    if (rounds_of_deletions_ == 0) {
+      NARAD_CO_TRY(co_await for_each_topic("reading positions", &Backup::read_positions));
+    }
     if (must_stop()) co_return ok();
     NARAD_CO_TRY(co_await select_topics());
     // The file must have the original of each copy that a child has beyond its parent's cursor.
@@ -84,7 +87,12 @@ class Backup {
     const bool has_deletions = !deleted_.empty();
     // A definition must not name a topic that the file omits.
     auto& topics = catalog().definitions.topics;
-    for (const std::string& name : std::exchange(deleted_, {})) topics.erase(name);
+    for (const std::string& name : std::exchange(deleted_, {})) {
+      topics.erase(name);
+      // The file omits its records, which may be the only ones of their jobs.
+      if (std::ranges::any_of(topics_[name].partitions, &PartitionRounds::section))
+        unfinished_ = "topics were deleted";
+    }
     for (const auto& [name, topic] : topics) {
       for (const std::string& linked : {topic.parent, topic.dead_letter_topic}) {
         if (!linked.empty() && !topics.contains(linked)) unfinished_ = "linked topics were deleted";

@@ -289,6 +289,31 @@ TEST_F(LiveBackup, TemporaryTopicsAreDeletedInEveryRound_TheThirdRoundIsTheLast)
   EXPECT_EQ(restore().value().messages, 1U);
 }
 
+TEST_F(LiveBackup, SavedJobMovesAndItsTopicIsDeletedInTheThirdRound_AFourthRoundFindsIt) {
+  begin_backups();
+  const Topic next = create("next");
+  produce(1);
+  create("replies-0");
+  create("replies-1");
+  for (int round = 0; round < 2; ++round) {
+    before(cat("replies-", round, "/ends"), [this, round] {
+      ASSERT_TRUE(c.on(1, c.broker(1).delete_topic(cat("replies-", round))));
+      c.sim.run_for(1s);
+    });
+    before("/export", [] {});
+  }
+  before("orders/ends", [&] {
+    c.sim.run_for(1s);  // the end of the other topic is read meanwhile
+    hand_on(parent, next);
+    ASSERT_TRUE(c.on(1, c.broker(1).delete_topic("orders")));
+    c.sim.run_for(1s);
+  });
+  EXPECT_EQ(back_up().rounds, 4);
+  remove({"next"});
+  ASSERT_TRUE(restore());
+  EXPECT_THAT(backlog_of("next"), ElementsAre(0));
+}
+
 TEST_F(LiveBackup, CopiesThatAnOrderedChildGetsMeanwhile_AreRestoredOnceAndInOrder) {
   begin_backups();
   remove({"orders"});
