@@ -335,6 +335,15 @@ Task<std::set<std::string>> Operations::absent_voters(std::string node) {
   co_return absent;
 }
 
+std::string Operations::why_needed_as_relay(const metastore::State& state, const std::string& node,
+                                            std::set<std::string> absent) const {
+  state.members.for_each([&](const auto& member) {
+    if (member->status == metastore::MemberStatus::dead || member->held())
+      absent.insert(member->id);
+  });
+  return why_needed_as_relay_ ? why_needed_as_relay_(node, absent) : "";
+}
+
 Task<Result<StopVerdict>> Operations::safe_to_stop(std::string node) {
   NARAD_CO_TRY(const metastore::ViewPtr before, co_await fresh_view());
   if (!before->members.contains(node)) co_return no_member(node);
@@ -343,7 +352,7 @@ Task<Result<StopVerdict>> Operations::safe_to_stop(std::string node) {
   const metastore::ViewPtr view = consensus_.view();
   if (!view->members.contains(node)) co_return no_member(node);
   co_return check_stop(*view, node, consensus_.raft().configuration, known, absent,
-                       why_needed_as_relay_ ? why_needed_as_relay_(node, absent) : "");
+                       why_needed_as_relay(*view, node, absent));
 }
 
 Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint64_t hold_ms) {
@@ -352,9 +361,8 @@ Task<Result<StopVerdict>> Operations::hold_for_stop(std::string node, std::uint6
     if (!view->members.contains(node)) co_return no_member(node);
     const std::set<std::string> absent = co_await absent_voters(node);
     NARAD_CO_TRY(const wire::LeaderFacts known, co_await facts());
-    StopVerdict verdict =
-        check_stop(*view, node, consensus_.raft().configuration, known, absent,
-                   why_needed_as_relay_ ? why_needed_as_relay_(node, absent) : "");
+    StopVerdict verdict = check_stop(*view, node, consensus_.raft().configuration, known, absent,
+                                     why_needed_as_relay(*view, node, absent));
     if (!only_backlog(verdict)) co_return verdict;
     metastore::Command entry =
         metastore::HoldMember{node, hold_ms, view->versions.members, env_.clock.wall_millis()};

@@ -115,6 +115,8 @@ class Operations {
   DrainInputs inputs(const std::string& node, const wire::LeaderFacts* facts) const;
   Task<Result<metastore::CommandResult>> propose(metastore::Command command);
   Task<std::set<std::string>> absent_voters(std::string node);
+  std::string why_needed_as_relay(const metastore::State& state, const std::string& node,
+                                  std::set<std::string> absent) const;
   Task<Result<StopVerdict>> wait_until_empty(metastore::Member held);
   Task<Result<RebalanceOutcome>> pass_on_leader();
   Task<Result<RebalanceOutcome>> preview_pass();

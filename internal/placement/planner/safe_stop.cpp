@@ -43,7 +43,7 @@ class StopCheck {
     check_votes();
     if (!as_relay.empty()) {
       add_reason(StopRule::no_live_majority,
-                 cat(as_relay, ", so the cluster would lose its quorum without ", node_,
+                 cat(as_relay, ", so the cluster could lose its quorum without ", node_,
                      ". Repair their link: the detour ends 30 seconds after that"));
     }
     check_replicas();
