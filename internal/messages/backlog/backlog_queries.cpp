@@ -69,9 +69,9 @@ void add_to_disks(const Assignment& row, const wire::PartitionBacklog& reported,
     add(replica, row.is_in_sync(replica) ? in_sync : behind);
 }
 
-// `is_cut_off` says that the other nodes may have gone on without this one, whose id is `self`.
+// `is_cut_off` says that the other nodes may have gone on without this one.
 messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow& row,
-                              const std::string& self, bool is_cut_off) {
+                              bool is_cut_off) {
   messages::TopicBacklog total;
   const auto add_space = [&](const wire::PartitionBacklog& reported) {
     add_to_disks(row.assignments[reported.partition.value()], reported, total.on_disks);
@@ -80,11 +80,8 @@ messages::TopicBacklog add_up(const Reports& reports, const metastore::TopicRow&
     total.held_in = reported.partition;
   };
   for (std::uint32_t p = 0; p < row.assignments.size(); ++p) {
-    const Assignment& assignment = row.assignments[p];
-    const bool is_unused = !storage::may_have_records(assignment);
-    const bool may_have_changed =
-        is_unused || (assignment.owner_node == self && row.topic.replicated());
-    if (is_cut_off && may_have_changed) {
+    const bool is_unused = !storage::may_have_records(row.assignments[p]);
+    if (is_cut_off && (is_unused || row.topic.replicated())) {
       ++total.partitions_unavailable;
       continue;
     }
@@ -192,14 +189,13 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
     if (const auto& report = reports.at(node); !report)
       summary.unavailable_nodes[node] = report.error().text();
   }
-  const auto answered = static_cast<std::size_t>(
-      std::ranges::count_if(reports, [](const auto& item) { return item.second.has_value(); }));
-  summary.has_all_consumers = with_consumers && answered == reports.size();
-  const bool is_cut_off =
-      !metastore_.caught_up() && 2 * answered <= reports.size() && !reports.empty();
+  const bool all_answered =
+      std::ranges::all_of(reports, [](const auto& item) { return item.second.has_value(); });
+  summary.has_all_consumers = with_consumers && all_answered;
+  const bool is_cut_off = !all_answered && !metastore_.caught_up();
   const metastore::ViewPtr view = metastore_.view();
   for (const auto& topic : topics) {
-    summary.topics.push_back(add_up(reports, *topic, node_id_, is_cut_off));
+    summary.topics.push_back(add_up(reports, *topic, is_cut_off));
     if (const metastore::TopicRow* parent = view->topics.find(topic->topic.parent);
         parent != nullptr && view->feature_level >= kTrueCountsFeatureLevel)
       summary.topics.back().in_parent = count_in_parent(reports, topic->topic, *parent);
