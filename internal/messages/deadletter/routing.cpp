@@ -31,13 +31,13 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
                      shell_command("narad topic edit", {source},
                                    cat("--dead-letter-topic ", shell_quote(name)))));
   }
-  return Target{
-      name,
-      target->topic.incarnation,
-      target->topic.partitions,
-      {},
-      target->topic.ordering.deduplicates(),
-      row->topic.children.empty() ? CommitStep::dead_letter : CommitStep::dead_letter_of_parent};
+  const bool has_children = !row->topic.children.empty() || !target->topic.children.empty();
+  return Target{name,
+                target->topic.incarnation,
+                target->topic.partitions,
+                {},
+                target->topic.ordering.deduplicates(),
+                has_children ? CommitStep::dead_letter_of_parent : CommitStep::dead_letter};
 }
 
 void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin, bool deduplicated) {

@@ -48,9 +48,12 @@ bool needs_visits(const Topic& topic) {
                       topic.ordering.deduplicates()));
 }
 
+// A redrive of selected messages leaves the others where they are, so it does not count.
 bool is_redriven(const Topic& topic, PartitionId partition) {
-  return !topic.redrives.empty() && topic.redrives.back().running() &&
-         topic.redrives.back().partition == partition.value();
+  if (topic.redrives.empty()) return false;
+  const Redrive& last = topic.redrives.back();
+  return last.running() && last.partition == partition.value() && last.order.ids.empty() &&
+         last.order.filter.empty();
 }
 
 bool has_same_children(const metastore::State& a, const metastore::State& b,

@@ -396,6 +396,36 @@ TEST_F(Stragglers, DeadLettersHaveFilledTheDisk_ARedriveStillMovesThem) {
   EXPECT_EQ(progress(parent).backlog, 40U) << row_of(dead)->topic.redrives.back().problem;
 }
 
+TEST_F(Stragglers, ParentOnANearlyFullDisk_ItsDeadLettersAndASelectiveRedriveLeaveRoomForCopies) {
+  begin_freeing(1);
+  create_child("audit");
+  const Topic dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();
+  set(dead, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  set(parent, &metastore::TopicPatch::retries,
+      metastore::RetryPatch{.max_deliveries = 5, .dead_letter_topic = dead.name});
+  produce(2);
+  const auto jobs = take(parent, 2, 1h);
+  ASSERT_TRUE(settle(parent, jobs.at(0), SettleMode::reject));
+  c.sim.run_for(1min);
+  sim::SimFs& disk = c.machine(1).disk();
+  ASSERT_TRUE(disk.open("/other", OpenMode::create).value()->allocate(200U << 20U));
+  disk.faults.capacity_bytes = disk.used_bytes() / 964 * 1000;
+  c.sim.run_for(2s);
+  ASSERT_TRUE(settle(parent, jobs.at(1), SettleMode::reject));
+  c.sim.run_for(5s);
+  EXPECT_EQ(progress(dead).backlog, 1U);
+
+  ASSERT_TRUE(c.on(
+      1, queues().start_redrive(
+             row_of(dead),
+             {.to = "", .ids = {jobs.at(0).record.id_at(parent.incarnation, PartitionId(0))}})));
+  c.sim.run_for(5s);
+  EXPECT_THAT(row_of(dead)->topic.redrives.back().problem, ::testing::HasSubstr("is nearly full"));
+  ASSERT_TRUE(disk.remove("/other"));
+  c.sim.run_for(10s);
+  EXPECT_EQ(row_of(dead)->topic.redrives.back().tally.moved, 1U);
+}
+
 TEST_F(Stragglers, ChildThatDoesNotFit_LeavesTheRoomThatFreeingNeeds) {
   begin_freeing(1, 3'600'000);
   padding = 50'000;

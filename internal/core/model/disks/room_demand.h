@@ -19,7 +19,7 @@ struct RoomDemand {
 
   // Returns the bytes that the commit must leave free. A step must leave more than each later step
   // that has to happen before its records can be freed, or it would block that one. A redrive has
-  // more than a segment to itself, because its source is freed by whole segments.
+  // more than one segment of reserved space, because its source is freed by whole segments.
   constexpr std::uint64_t kept(DiskRoom disk) const {
     constexpr std::array<std::uint64_t, 5> kSixteenths{33, 30, 28, 25, 16};  // by CommitStep
     return kept_for_freeing(disk.total) * kSixteenths.at(static_cast<std::size_t>(step)) / 16;

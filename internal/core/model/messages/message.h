@@ -45,11 +45,11 @@ struct DurableRecord {
   MessagePtr message;
 };
 
-// The step of their way that a commit takes messages through. It decides how much of a disk the
-// commit may use (disks/room_demand.h). The values are sent between nodes.
+// Where the messages of a commit come from. That decides how much of a disk the commit may use
+// (disks/room_demand.h). The values are sent between nodes.
 enum class CommitStep : std::uint8_t {
   produce,
-  dead_letter_of_parent,  // from a topic with children
+  dead_letter_of_parent,  // its source or its target has children
   copy_to_child,
   dead_letter,
   redrive

@@ -48,7 +48,8 @@ class Outage {
   Client client_;
   sim::Rng random_;
   const bool has_child_ = random_.below(2) == 0;
-  const std::uint64_t job_bytes_ = 4'000U << random_.below(4);
+  // In proportion to the disk, that is about the largest message on a disk of 8 GiB.
+  const std::uint64_t job_bytes_ = random_.below(2) == 0 ? 4'000 : 8'000;
   std::uint64_t sent_ = 0;
   std::vector<std::string> chosen_ids_;                  // of some rejected jobs, as JSON
   std::map<int, std::uint64_t> other_bytes_;             // by node, with those of its metadata

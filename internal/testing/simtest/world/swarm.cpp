@@ -179,9 +179,13 @@ sim::Plan swarm_plan_of(std::string_view scenario, std::uint64_t seed) {
 
 std::vector<std::string> swarm_marks(std::string_view scenario) {
   if (scenario != kSwarmScenario) return swarm::preset_of(scenario).marks;
-  std::vector<std::string> marks{"seen: a dead letter", "seen: a redriven message",
-                                 "seen: a woken poll",  "seen: a salvaged message",
-                                 "seen: a move",        "seen: a drain beside a lasting fault"};
+  std::vector<std::string> marks{"seen: a dead letter",
+                                 "seen: a redriven message",
+                                 "seen: a woken poll",
+                                 "seen: a salvaged message",
+                                 "seen: a move",
+                                 "seen: a drain beside a lasting fault",
+                                 "seen: a recovery from an outage"};
   for (const swarm::Family::Operation& operation : swarm::Family::operations())
     marks.push_back(cat("operation: ", operation.name));
   return marks;
