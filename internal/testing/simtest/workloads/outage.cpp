@@ -4,7 +4,7 @@
 
 #include "internal/core/model/disks/room_demand.h"
 #include "pkg/base/text.h"
-#include "pkg/json/writer.h"
+#include "pkg/json/text.h"
 
 namespace narad::simtest::swarm {
 namespace {
