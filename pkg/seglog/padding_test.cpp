@@ -288,7 +288,8 @@ TEST_F(PaddedLog, RolledBackFrames_DoNotReappearBehindALaterCommit) {
 
 TEST_F(PaddedLog, PowerCutAfterOverwrites_TheSegmentIsNoOlderThanItsLastWrite) {
   std::uint64_t seed = 0;  // decides whether a time that was not synced survives
-  for (const Nanos length : {1s, 5s, 9s, 15s, 25s, 45s}) {
+  const Nanos lag = std::chrono::milliseconds(kPaddedTimeLagMs);
+  for (const Nanos length : {lag / 60, lag / 4, lag - 1s, lag + 1s, lag * 2, lag * 4}) {
     for (const std::int64_t error_ms : {0, -3'600'000, 3'600'000}) {
       use_disk(testing::new_disk(++seed));
       commit_clock_error_ms = error_ms;
