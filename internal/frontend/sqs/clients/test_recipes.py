@@ -71,3 +71,12 @@ def test_refused_message_stays_in_the_source(queue: Queue, target: Target) -> No
     with pytest.raises(RuntimeError, match="InvalidParameterValue"):
         target.move(queue, Queue(target.sqs, MaximumMessageSize="1024"))
     queue.wait_for_counts(in_flight=1)
+
+
+def test_binary_payload_stays_in_the_source(node: Node, queue: Queue, target: Target) -> None:
+    node.call("POST", f"/v1/topics/{queue.name}/produce", b"\0\xff\1")
+    new = Queue(target.sqs)
+    with pytest.raises(RuntimeError, match="binary payload"):
+        target.move(queue, new)
+    queue.wait_for_counts(in_flight=1)
+    new.wait_for_counts()
