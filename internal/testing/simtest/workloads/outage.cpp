@@ -11,7 +11,8 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr const char *kJobs = "outage", *kDead = "outage-dead", *kChild = "outage-child";
+// Shares the first dead-letter topic, and is deleted, so that a redrive must refuse its letters.
+constexpr const char* kRetired = "outage-retired";
 constexpr const char* kOtherData = "/other";
 constexpr std::uint64_t kSmallDiskBytes = 64U << 20U;
 constexpr Time kChildDelay = 30s;
@@ -23,6 +24,13 @@ std::uint64_t metadata_bytes(sim::SimFs& disk) {
   return bytes;
 }
 
+// A topic of jobs with its dead-letter topic and its child.
+struct JobQueue {
+  std::string jobs;
+  std::string dead = jobs + "-dead", child = jobs + "-child";
+  Json redrive = {};  // the latest
+};
+
 class Outage {
  public:
   explicit Outage(Cluster& cluster)
@@ -32,29 +40,32 @@ class Outage {
  private:
   static std::string path(std::string_view topic) { return cat("/v1/topics/", topic); }
   Task<void> create(std::string name, Members settings);
-  Task<void> create_topics();
+  Task<void> create_topics(const JobQueue& queue);
   void shrink_disks();
   void offset_metadata();
-  Task<bool> send();
+  Task<bool> send(std::string topic);
   Task<bool> work(std::string topic, std::string mode);
+  Task<bool> send_to_all(bool rejects);
   Task<void> fill_disks();
   void leave_only_room_of_producers();
   Task<void> redrive_some();
-  Task<void> remove_limit_if_blocked();
-  Task<bool> redrive();
+  Task<void> remove_limits_if_blocked();
+  Task<bool> redrive(JobQueue& queue);
+  std::size_t count_undone() const;
   Task<void> recover();
 
   Cluster& cluster_;
   Client client_;
   sim::Rng random_;
-  const bool has_child_ = random_.below(2) == 0;
+  const bool has_child_ = random_.below(3) != 0;
+  const bool has_retired_ = random_.below(3) == 0;
   // In proportion to the disk, that is about the largest message on a disk of 8 GiB.
   const std::uint64_t job_bytes_ = random_.below(2) == 0 ? 4'000 : 8'000;
   std::uint64_t sent_ = 0;
-  std::vector<std::string> chosen_ids_;                  // of some rejected jobs, as JSON
-  std::map<int, std::uint64_t> other_bytes_;             // by node, with those of its metadata
+  std::vector<JobQueue> queues_;
+  std::vector<std::string> chosen_ids_;       // of some rejected jobs of the first queue, as JSON
+  std::map<int, std::uint64_t> other_bytes_;  // by node, with those of its metadata
   std::map<std::string, std::set<std::string>> undone_;  // the keys of the jobs, by topic
-  Json redrive_;                                         // the latest
 };
 
 Task<void> Outage::create(std::string name, Members settings) {
@@ -66,16 +77,18 @@ Task<void> Outage::create(std::string name, Members settings) {
   co_await client_.wait(1s);
 }
 
-Task<void> Outage::create_topics() {
-  const std::string partitions = cat(1U << random_.below(4));
-  co_await create(kDead, {{"partitions", random_.below(2) == 0 ? "1" : partitions}});
-  co_await create(kJobs, {{"partitions", partitions},
-                          {"max_deliveries", "100"},
-                          {"dead_letter_topic", json::quote(kDead)}});
+Task<void> Outage::create_topics(const JobQueue& queue) {
+  const std::string partitions = cat(1U << random_.below(queues_.size() == 1 ? 4 : 1));
+  co_await create(queue.dead, {{"partitions", random_.below(2) == 0 ? "1" : partitions}});
+  const Members settings{{"partitions", partitions},
+                         {"max_deliveries", "100"},
+                         {"dead_letter_topic", json::quote(queue.dead)}};
+  co_await create(queue.jobs, settings);
+  if (has_retired_ && &queue == &queues_.front()) co_await create(kRetired, settings);
   if (!has_child_) co_return;
-  Members link{{"parent", json::quote(kJobs)}};
+  Members link{{"parent", json::quote(queue.jobs)}};
   if (random_.below(4) != 0) link["fanout_delay_ms"] = cat(kChildDelay / 1ms);
-  co_await create(kChild, std::move(link));
+  co_await create(queue.child, std::move(link));
 }
 
 // Small disks with other data on them keep the run short.
@@ -103,7 +116,8 @@ void Outage::offset_metadata() {
 }
 
 // Returns whether the jobs were accepted. Their payloads compress badly.
-Task<bool> Outage::send() {
+Task<bool> Outage::send(std::string topic) {
+  offset_metadata();
   std::vector<std::string> keys;
   std::string lines;
   while (lines.size() < 150'000) {
@@ -113,11 +127,12 @@ Task<bool> Outage::send() {
     lines += to_json(Members{{"key", json::quote(keys.back())}, {"value", json::quote(value)}});
     lines += '\n';
   }
-  Request request{"POST", path(kJobs) + "/produce:batch", std::move(lines)};
+  Request request{"POST", path(topic) + "/produce:batch", std::move(lines)};
   request.headers = {{"Content-Type", "application/x-ndjson"}};
   if ((co_await client_.once(std::move(request))).status != 202) co_return false;
-  undone_[kJobs].insert(keys.begin(), keys.end());
-  if (has_child_) undone_[kChild].insert(keys.begin(), keys.end());
+  if (topic == kRetired) co_return true;
+  undone_[topic].insert(keys.begin(), keys.end());
+  if (has_child_) undone_[JobQueue{topic}.child].insert(keys.begin(), keys.end());
   co_return true;
 }
 
@@ -129,7 +144,8 @@ Task<bool> Outage::work(std::string topic, std::string mode) {
   for (const Json& message : got.body["messages"].items()) {
     handles.push_back(message["receipt_handle"].raw());
     if (mode == "ack") undone_[topic].erase(message["key"].text());
-    if (mode == "reject" && random_.below(6) == 0) chosen_ids_.push_back(message["id"].raw());
+    if (mode == "reject" && topic == queues_.front().jobs && random_.below(6) == 0)
+      chosen_ids_.push_back(message["id"].raw());
   }
   if (handles.empty()) co_return false;
   const Members body{{"mode", json::quote(mode)}, {"handles", to_json(handles)}};
@@ -137,17 +153,30 @@ Task<bool> Outage::work(std::string topic, std::string mode) {
   co_return true;
 }
 
+// Returns whether any jobs were accepted. Most of them go to the retired topic, if there is one.
+Task<bool> Outage::send_to_all(bool rejects) {
+  std::vector<std::string> topics(has_retired_ ? 6 : 0, kRetired);
+  for (const JobQueue& queue : queues_) topics.push_back(queue.jobs);
+  bool is_accepted = false;
+  for (const std::string& topic : topics) {
+    is_accepted |= co_await send(topic);
+    if (rejects || topic == kRetired) (void)co_await work(topic, "reject");
+  }
+  co_return is_accepted;
+}
+
 // The workers either keep up with the producers, or begin when a backlog has filled the disks.
 Task<void> Outage::fill_disks() {
   const bool keeps_up = random_.below(2) == 0;
   for (int refusals = 0; refusals < 4;) {
-    refusals = co_await send() ? 0 : refusals + 1;
-    if (keeps_up) (void)co_await work(kJobs, "reject");
+    refusals = co_await send_to_all(keeps_up) ? 0 : refusals + 1;
     co_await client_.wait(refusals > 0 ? 500ms : 50ms);
   }
   if (!keeps_up && random_.below(2) == 0) leave_only_room_of_producers();
-  for (const Time until = cluster_.sim.now() + 10s; cluster_.sim.now() < until;)
-    (void)co_await work(kJobs, "reject");
+  for (const Time until = cluster_.sim.now() + 10s; cluster_.sim.now() < until;) {
+    for (const JobQueue& queue : queues_) (void)co_await work(queue.jobs, "reject");
+  }
+  if (has_retired_) (void)co_await client_.insist({"DELETE", path(kRetired)});
 }
 
 // The WAL refuses messages earlier than a partition does, unless it is on another volume.
@@ -161,7 +190,7 @@ void Outage::leave_only_room_of_producers() {
 // Such a redrive leaves too much in its source for anything to be freed there.
 Task<void> Outage::redrive_some() {
   chosen_ids_.resize(std::min<std::size_t>(chosen_ids_.size(), 1000));
-  const std::string redrives = path(kDead) + "/redrives";
+  const std::string redrives = path(queues_.front().dead) + "/redrives";
   const Members order{{"ids", to_json(chosen_ids_)}};
   const Reply started = co_await client_.insist({"POST", redrives, to_json(order)});
   co_await client_.wait(5s);
@@ -170,53 +199,66 @@ Task<void> Outage::redrive_some() {
 }
 
 // The manual's remedy for jobs whose dead letters do not fit. It needs no room.
-Task<void> Outage::remove_limit_if_blocked() {
+Task<void> Outage::remove_limits_if_blocked() {
   const Reply backlog = co_await client_.insist({"GET", "/v1/backlog"});
   for (const Json& topic : backlog.body["topics"].items()) {
-    if (topic["name"].text() != kJobs || topic["exhausted"].number() == 0) continue;
-    (void)co_await client_.insist({"PATCH", path(kJobs), R"({"max_deliveries":0})"});
+    const std::string name = topic["name"].text();
+    if (!undone_.contains(name) || topic["exhausted"].number() == 0) continue;
+    (void)co_await client_.insist({"PATCH", path(name), R"({"max_deliveries":0})"});
     cluster_.judge.reach.hit("seen: dead letters that do not fit");
   }
 }
 
 // Starts a redrive unless one runs. Returns whether more messages have moved since the last call.
-Task<bool> Outage::redrive() {
+Task<bool> Outage::redrive(JobQueue& queue) {
   offset_metadata();
-  const std::string redrives = path(kDead) + "/redrives";
-  const bool runs = redrive_["state"].text() == "running";
-  const std::int64_t moved = runs ? redrive_["moved"].number() : 0;
-  const Request request = runs ? Request{"GET", cat(redrives, '/', redrive_["id"].number())}
+  const std::string redrives = path(queue.dead) + "/redrives";
+  const bool runs = queue.redrive["state"].text() == "running";
+  const std::int64_t moved = runs ? queue.redrive["moved"].number() : 0;
+  const Request request = runs ? Request{"GET", cat(redrives, '/', queue.redrive["id"].number())}
                                : Request{"POST", redrives, "{}"};
-  redrive_ = (co_await client_.insist(request)).body;
-  co_return redrive_["moved"].number() > moved;
+  queue.redrive = (co_await client_.insist(request)).body;
+  co_return queue.redrive["moved"].number() > moved;
+}
+
+std::size_t Outage::count_undone() const {
+  std::size_t count = 0;
+  for (const auto& [topic, keys] : undone_) count += keys.size();
+  return count;
 }
 
 Task<void> Outage::recover() {
   const bool begins_with_some = !chosen_ids_.empty() && random_.below(3) == 0;
   if (begins_with_some) co_await redrive_some();
-  // A redrive needs no workers, because it frees as much as it writes.
-  bool has_workers = has_child_ || begins_with_some || random_.below(2) == 0;
+  // One redrive of all messages needs no workers, because it frees as much as it writes.
+  bool has_workers =
+      has_child_ || has_retired_ || queues_.size() > 1 || begins_with_some || random_.below(2) == 0;
   std::optional<Patience> patience;
   Time advanced_at = cluster_.sim.now();
-  while (!undone_[kJobs].empty() || !undone_[kChild].empty()) {
-    bool advances = co_await redrive();
-    has_workers = has_workers || redrive_["state"].text() == "done";
-    if (has_workers) advances |= co_await work(kJobs, "ack");
-    if (has_child_) advances |= co_await work(kChild, "ack");
+  while (count_undone() > 0) {
+    bool advances = false;
+    for (JobQueue& queue : queues_) {
+      advances |= co_await redrive(queue);
+      has_workers = has_workers || queue.redrive["state"].text() == "done";
+      if (has_workers) advances |= co_await work(queue.jobs, "ack");
+      if (has_child_) advances |= co_await work(queue.child, "ack");
+    }
     if (advances) advanced_at = cluster_.sim.now();
-    if (cluster_.sim.now() > advanced_at + kChildDelay) co_await remove_limit_if_blocked();
+    if (cluster_.sim.now() > advanced_at + kChildDelay) co_await remove_limits_if_blocked();
     if (advances || !patience) patience.emplace(cluster_, kSettlingTime + kChildDelay);
     if (co_await patience->again()) continue;
-    co_await client_.give_up(cat("no progress: after an outage has filled the disks, ",
-                                 undone_[kJobs].size(), " jobs and ", undone_[kChild].size(),
-                                 " copies stay undone ", has_workers ? "with" : "without",
-                                 " workers; the redrive is ", redrive_.raw()));
+    std::string undone;
+    for (const auto& [topic, keys] : undone_) undone += cat(keys.size(), " of ", topic, ", ");
+    co_await client_.give_up(cat("no progress: after an outage has filled the disks, ", undone,
+                                 "stay undone ", has_workers ? "with" : "without",
+                                 " workers; the first redrive is ", queues_.front().redrive.raw()));
   }
 }
 
 Task<void> Outage::run() {
   shrink_disks();
-  co_await create_topics();
+  for (int i = random_.below(3) == 0 ? 4 : 1; i > 0; --i) queues_.push_back({cat("outage-", i)});
+  for (const JobQueue& queue : queues_) co_await create_topics(queue);
   co_await fill_disks();
   co_await recover();
   cluster_.judge.reach.hit("seen: a recovery from an outage", sent_ > 100 ? 1 : 0);
