@@ -74,6 +74,9 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   if (!opened && opened.error().has(storage::kRebuilding))
     co_return with_records_in_store(stat, assignment.remote);
   if (!opened) co_return opened.error();
+  // An owner without a leader may have been replaced.
+  const bool is_current = !row->topic.replicated() || metastore_.caught_up();
+  stat.consumers->complete = is_current;
   if (!opened.value()) co_return stat;
   const storage::Pin& pin = *opened.value();
   const seglog::LogStats log = pin->log->stats().log;
@@ -84,8 +87,6 @@ Task<Result<PartitionStat>> LocalBroker::stat(TopicPartition id, metastore::Topi
   stat.size_bytes = log.bytes;
   if (pin->role) stat.commits_wait = pin->role->why_waiting();
   const delivery::DeliveryStats consumers = pin->delivery->stats();
-  // An owner without a leader may have been replaced.
-  const bool is_current = !row->topic.replicated() || metastore_.caught_up();
   stat.consumers =
       ConsumerProgress{consumers.frontier, consumers.backlog(), consumers.in_flight,
                        consumers.delayed,  consumers.exhausted, pin->knows_counts() && is_current};

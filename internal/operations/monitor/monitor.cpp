@@ -243,7 +243,7 @@ Task<void> Monitor::vitals_loop() {
   for (;;) {
     {
       const metastore::ViewPtr view = parts_.metastore.view();
-      parts_.publisher.publish(*view, parts_.partitions, tracker_);
+      parts_.publisher.publish(*view, parts_.partitions, tracker_, parts_.metastore.caught_up());
       consumers_.table().forget_old(env_.clock.mono());
       consumers.publish(*view, consumers_.table().counts());
       if (sources_.replicas != nullptr) replicas.publish(*view, *sources_.replicas);

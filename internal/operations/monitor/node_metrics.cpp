@@ -179,7 +179,7 @@ void NodeMetrics::reserve_held(std::uint64_t bytes) {
 }
 
 void NodeMetrics::publish(const metastore::State& state, const storage::Partitions& partitions,
-                          const backlog::BacklogTracker& backlog) {
+                          const backlog::BacklogTracker& backlog, bool has_leader) {
   const std::string& self = partitions.data().identity().node_id;
   publish_totals(partitions);
   std::vector<const metastore::TopicRow*> changed;
@@ -188,6 +188,11 @@ void NodeMetrics::publish(const metastore::State& state, const storage::Partitio
     if (now != nullptr) changed.push_back(now);
   });
   published_ = state.topics;
+  if (std::exchange(has_leader_, has_leader) != has_leader) {
+    changed.clear();
+    decltype(published_)().diff(state.topics,
+                                [&](const auto*, const auto* now) { changed.push_back(now); });
+  }
   remove_departed(state, self);
   for (const metastore::TopicRow* topic : changed) publish_unused(*topic, self);
   publish_used(state, self, backlog);
@@ -199,9 +204,9 @@ void NodeMetrics::publish_unused(const metastore::TopicRow& topic, const std::st
   for (std::uint32_t p = 0; p < topic.assignments.size(); ++p) {
     const Assignment& row = topic.assignments[p];
     if (row.used || row.owner_node != self) continue;
-    publish_gauges({topic.topic.name, PartitionId(p)}, storage::is_being_rebuilt(row)
-                                                           ? std::nullopt
-                                                           : std::optional(PartitionBacklog{}));
+    const bool is_known = is_current(topic.topic) && !storage::is_being_rebuilt(row);
+    publish_gauges({topic.topic.name, PartitionId(p)},
+                   is_known ? std::optional(PartitionBacklog{}) : std::nullopt);
   }
   publish_sums(topic, self, TopicSums{});
 }
@@ -212,7 +217,8 @@ void NodeMetrics::publish_used(const metastore::State& state, const std::string&
   used_.for_each(state, [&](const auto& topic, PartitionId p, const Assignment& row) {
     if (row.owner_node != self) return;
     const TopicPartition id{topic.topic.name, p};
-    const std::optional<PartitionBacklog> found = backlog.find(id, row);
+    const std::optional<PartitionBacklog> found =
+        is_current(topic.topic) ? backlog.find(id, row) : std::nullopt;
     publish_gauges(id, found);
     if (sums.empty() || sums.back().first != &topic) sums.emplace_back(&topic, TopicSums{});
     std::optional<TopicSums>& known = sums.back().second;
@@ -237,7 +243,8 @@ void NodeMetrics::publish_sums(const metastore::TopicRow& topic, const std::stri
   const auto is_rebuilt = [&](const Assignment& a) {
     return is_own(a) && !a.used && storage::is_being_rebuilt(a);
   };
-  const bool known = of_used && std::ranges::any_of(topic.assignments, is_own) &&
+  const bool known = of_used && is_current(topic.topic) &&
+                     std::ranges::any_of(topic.assignments, is_own) &&
                      std::ranges::none_of(topic.assignments, is_rebuilt);
   const TopicSums sums = of_used.value_or(TopicSums{});
   const auto retention_ms = static_cast<double>(topic.topic.retention_ms);

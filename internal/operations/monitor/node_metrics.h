@@ -28,7 +28,7 @@ class NodeMetrics {
  public:
   explicit NodeMetrics(metrics::Registry& registry) : registry_(registry) {}
   void publish(const metastore::State& state, const storage::Partitions& partitions,
-               const backlog::BacklogTracker& backlog);
+               const backlog::BacklogTracker& backlog, bool has_leader);
 
   // ---- recorded as events occur
   // Adds what the partition has counted since the last publish().
@@ -61,6 +61,8 @@ class NodeMetrics {
   using Gauges = std::array<double, 7>;          // a partition's values, one per family
   using Totals = std::array<std::uint64_t, 13>;  // likewise, since it was opened
 
+  // An owner without a leader may have been replaced.
+  bool is_current(const Topic& topic) const { return has_leader_ || !topic.replicated(); }
   // Each also notes that the partition or the topic has series.
   metrics::LabelValues labels_of(const TopicPartition& id);
   TopicCells& cells_of(const std::string& topic);
@@ -77,6 +79,7 @@ class NodeMetrics {
   void remove_departed(const metastore::State& state, const std::string& self);
 
   metrics::Registry& registry_;
+  bool has_leader_ = true;  // at the last publish()
   std::map<std::string, TopicCells> topics_;
   // The partitions that have series, with the values of their gauges if they have those.
   std::map<TopicPartition, std::optional<Gauges>> partitions_;

@@ -202,6 +202,33 @@ TEST_F(TrueCounts, NodeIsCutOff_ReportsNoFiguresOfWhatTheOthersMayHaveChanged) {
     EXPECT_GT(topic.partitions_unavailable, 0U);
 }
 
+TEST_F(TrueCounts, NodeIsCutOff_HasNoMetricsOrDetailsOfReplicatedPartitionsUntilItReturns) {
+  begin_counting(3);
+  replicate();
+  produce(1);
+  auto spec = topic_spec("unused", 3);
+  spec.replication_factor = 3;
+  const Topic unused = c.on(1, c.broker(1).create_topic(spec)).value();
+  c.sim.run_for(5s);
+  ASSERT_EQ(owner_of(c, parent), 2);
+  const auto metrics = [&] { return c.running(2).node.metrics().expose(); };
+  const std::string of_unused = "narad_ready_messages{topic=\"unused\"}";
+  ASSERT_THAT(metrics(), HasSubstr(of_unused));
+  for (const int node : {1, 3}) {
+    c.net.block(c.machine(2).id(), c.machine(node).id());
+    c.net.block(c.machine(node).id(), c.machine(2).id());
+  }
+  c.sim.run_for(15s);
+  EXPECT_THAT(metrics(), Not(HasSubstr("narad_ready_messages{")));
+  EXPECT_THAT(metrics(), Not(HasSubstr("narad_consumer_lag_messages{")));
+  const auto stats = c.on(2, c.broker(2).partial_partition_stats(unused.name, {})).value();
+  for (const auto& stat : stats)
+    EXPECT_FALSE(stat.consumers && stat.consumers->complete) << stat.index.value();
+  c.net.heal();
+  c.sim.run_for(2min);
+  EXPECT_THAT(metrics(), HasSubstr(of_unused));
+}
+
 TEST_F(TrueCounts, DelayedJustBeforeACrash_DoNotCountAsReady) {
   begin_counting(1);
   produce(1);
