@@ -35,7 +35,9 @@ CommitRoom::Claim::Claim(CommitRoom& room, const CommitBatch& batch)
   for (const CommitRecord& record : batch.records) bytes_ += record.message->bytes();
 }
 
-RoomDemand CommitRoom::Claim::demand() const { return {step_, bytes_, can_shrink_, *claimed_}; }
+RoomDemand CommitRoom::Claim::demand() const {
+  return {step_, bytes_, can_shrink_, *claimed_, is_for_drained_child_};
+}
 
 void CommitRoom::Claim::count() {
   counted_ = bytes_;
@@ -54,7 +56,10 @@ bool CommitRoom::Claim::is_known_to_fit(const storage::OpenPartition& partition)
   return true;
 }
 
-Task<Result<void>> CommitRoom::Claim::measure(std::shared_ptr<storage::OpenPartition> partition) {
+Task<Result<void>> CommitRoom::Claim::measure(std::shared_ptr<storage::OpenPartition> partition,
+                                              bool frees) {
+  is_for_drained_child_ = step_ == CommitStep::copy_to_child && frees &&
+                          partition->delivery->stats().backlog() < kNearlyDrained;
   const auto followers = std::dynamic_pointer_cast<storage::FollowerRoom>(partition->role);
   if (followers && !followers->is_known_to_fit(demand())) co_await followers->ask_for_room();
   auto job = [&fs = room_.env_.fs, directory = partition->directory]() -> Result<Volume> {

@@ -34,7 +34,8 @@ class CommitRoom {
     // Whether recent measurements show enough room on the partition's replicas.
     bool is_known_to_fit(const storage::OpenPartition& partition);
     // Fails with unavailable and reasons::kNoRoom unless this node and enough followers have room.
-    Task<Result<void>> measure(std::shared_ptr<storage::OpenPartition> partition);
+    // `frees` says that the partition's topic frees its finished work.
+    Task<Result<void>> measure(std::shared_ptr<storage::OpenPartition> partition, bool frees);
 
    private:
     RoomDemand demand() const;
@@ -44,6 +45,7 @@ class CommitRoom {
     const std::shared_ptr<std::uint64_t> claimed_;
     const CommitStep step_;
     const bool can_shrink_;
+    bool is_for_drained_child_ = false;
     std::uint64_t bytes_ = 0, counted_ = 0;
   };
 

@@ -422,7 +422,7 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   NARAD_CO_TRY(const auto target, row(id.topic, batch.incarnation));
   CommitRoom::Claim claim(room_, batch);
   if (feature_level() >= kStragglersFeatureLevel && !claim.is_known_to_fit(*pin.shared())) {
-    NARAD_CO_TRY(co_await claim.measure(pin.shared()));
+    NARAD_CO_TRY(co_await claim.measure(pin.shared(), target->topic.freed_after_ms().has_value()));
   }
   // Nothing may suspend until the batch is queued: a deletion waits only for queued batches.
   metastore_.view()->deletions.drop_covered(batch);

@@ -33,14 +33,6 @@ Nanos share_of_rate(const Redrive& redrive, const PeekPage& page) {
          static_cast<std::int64_t>(redrive.order.rate);
 }
 
-// A redrive may use the last room only if that room is sure to return. A parent frees nothing until
-// its children have made their copies, which need room too. So the source must give it back.
-CommitStep step_of(const Topic& from, const RedriveOrder& order, const Topic& to) {
-  const bool frees_source =
-      order.ids.empty() && order.filter.empty() && from.freed_after_ms() && from.children.empty();
-  return frees_source || to.children.empty() ? CommitStep::redrive : CommitStep::produce;
-}
-
 // The records that this node's steps have skipped in [from, to) of a redrive's present partition.
 struct SkippedRecords {
   RaftIndex redrive{0};
@@ -130,6 +122,8 @@ Task<void> Redriver::watch() {
 
 Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
   bool some_stayed = false;
+  // The free bytes in that error keep changing, and each report takes more of the disk.
+  bool has_reported_no_room = false;
   SkippedRecords skipped;
   Nanos paced_until = env_.clock.mono();
   std::uint32_t records_max = kRedriveBatchMax;  // lower while the target's disks are nearly full
@@ -154,14 +148,17 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     skipped.to = std::max(skipped.to, step.report.next);
     const std::uint64_t moved = step.report.tally.moved;
     const auto held = static_cast<std::uint32_t>(step.held.leases.size());
-    const bool shrinks = !taken && taken.error().has(reasons::kNoRoom) && step.records_max > 1;
+    const bool lacks_room = !taken && taken.error().has(reasons::kNoRoom);
+    const bool shrinks = lacks_room && step.records_max > 1;
     if (taken) records_max = std::min<std::uint32_t>(2 * records_max, kRedriveBatchMax);
     if (shrinks) records_max = std::max(std::min(held, step.records_max) / 2, 1U);
     if (!taken && !shrinks) step.report.problem = stored_text(taken.error().text());
     // The report of a departing owner would take the step number from that of its successor.
     const bool has_new_problem = !taken && !shrinks && taken.error().code() != Errc::not_owner &&
-                                 step.report.problem != redrive->problem;
+                                 step.report.problem != redrive->problem &&
+                                 !(lacks_room && has_reported_no_room);
     if (taken || moved > 0 || step.report.failed || has_new_problem) {
+      has_reported_no_room = lacks_room && !shrinks;
       co_await report(std::move(step.report));
     }
     step.guard.reset();
@@ -307,8 +304,7 @@ Task<Result<void>> Redriver::sort_out(Step& step, std::vector<PeekedRecord> reco
     --room;
     part.handles.push_back(handle);
     part.commit.incarnation = message->incarnation;
-    part.commit.step =
-        step_of(step.row->topic, step.redrive.order, view->topics.get(message->topic)->topic);
+    part.commit.step = CommitStep::redrive;
     // The sequence only has to ascend: the owner ignores it for origin 0.
     part.commit.records.push_back({Sequence(part.handles.size()), message});
     step.bytes += message->bytes();

@@ -1,4 +1,5 @@
 // An unsettled message among finished ones holds no segment, and stays what it was.
+#include "internal/core/model/disks/room_demand.h"
 #include "internal/storage/partition_log/stand_in_index.h"
 #include "internal/testing/nodetest/straggler_for_test.h"
 
@@ -396,7 +397,7 @@ TEST_F(Stragglers, DeadLettersHaveFilledTheDisk_ARedriveStillMovesThem) {
   EXPECT_EQ(progress(parent).backlog, 40U) << row_of(dead)->topic.redrives.back().problem;
 }
 
-TEST_F(Stragglers, ParentOnANearlyFullDisk_ItsDeadLettersAndASelectiveRedriveLeaveRoomForCopies) {
+TEST_F(Stragglers, ParentOnANearlyFullDisk_ItsDeadLettersLeaveRoomForCopies) {
   begin_freeing(1);
   create_child("audit");
   const Topic dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();
@@ -414,14 +415,51 @@ TEST_F(Stragglers, ParentOnANearlyFullDisk_ItsDeadLettersAndASelectiveRedriveLea
   ASSERT_TRUE(settle(parent, jobs.at(1), SettleMode::reject));
   c.sim.run_for(5s);
   EXPECT_EQ(progress(dead).backlog, 1U);
+}
 
-  ASSERT_TRUE(c.on(
-      1, queues().start_redrive(
-             row_of(dead),
-             {.to = "", .ids = {jobs.at(0).record.id_at(parent.incarnation, PartitionId(0))}})));
-  c.sim.run_for(5s);
+TEST_F(Stragglers, RedriveHasTakenItsRoom_ChildGetsCopiesWhileItsConsumersKeepUp) {
+  begin_freeing(1);
+  const Topic child = create_child("later", 60'000);
+  set(child, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
+  padding = 20'000;
+  produce(200);
+  sim::SimFs& disk = c.machine(1).disk();
+  c.sim.run_for(40s);
+  ASSERT_TRUE(disk.open("/other", OpenMode::create).value()->allocate(400U << 20U));
+  disk.faults.capacity_bytes = disk.used_bytes() / 981 * 1000;
+  c.sim.run_for(1min);
+  EXPECT_GT(progress(child).backlog, 0U);
+  EXPECT_LT(progress(child).backlog, 2 * kNearlyDrained);
+
+  int done = 0;
+  for (int round = 0; round < 600 && done < 200; ++round, c.sim.run_for(1s)) {
+    for (const api::LeasedMessage& job : take(child)) {
+      ASSERT_TRUE(settle(child, job, SettleMode::ack));
+      ++done;
+    }
+  }
+  EXPECT_EQ(done, 200);
+}
+
+TEST_F(Stragglers, RedriveWaitsForRoom_ReportsThatOnce) {
+  begin_freeing(1);
+  const Topic dead = c.on(1, c.broker(1).create_topic(topic_spec("dead", 1))).value();
+  set(parent, &metastore::TopicPatch::retries,
+      metastore::RetryPatch{.max_deliveries = 5, .dead_letter_topic = dead.name});
+  produce(1);
+  ASSERT_TRUE(settle(parent, take(parent).at(0), SettleMode::reject));
+  c.sim.run_for(1min);
+  sim::SimFs& disk = c.machine(1).disk();
+  const auto other = disk.open("/other", OpenMode::create).value();
+  ASSERT_TRUE(other->allocate(400U << 20U));
+  disk.faults.capacity_bytes = disk.used_bytes() / 981 * 1000;
+  c.sim.run_for(2s);
+  ASSERT_TRUE(c.on(1, queues().start_redrive(row_of(dead), {})));
+  for (std::uint64_t i = 1; i <= 10; ++i, c.sim.run_for(3s))
+    ASSERT_TRUE(other->allocate((400U << 20U) + i * 150'000));
   EXPECT_THAT(row_of(dead)->topic.redrives.back().problem, ::testing::HasSubstr("is nearly full"));
-  ASSERT_TRUE(disk.remove("/other"));
+  EXPECT_EQ(row_of(dead)->topic.redrives.back().steps, 1U);
+  ASSERT_TRUE(other->truncate(0));
   c.sim.run_for(10s);
   EXPECT_EQ(row_of(dead)->topic.redrives.back().tally.moved, 1U);
 }

@@ -11,18 +11,27 @@
 
 namespace narad {
 
+inline constexpr std::uint64_t kNearlyDrained = 16;
+
 struct RoomDemand {
   CommitStep step = CommitStep::produce;
   std::uint64_t bytes = 0;    // of the batch
   bool can_shrink = false;    // its sender halves it after a refusal
   std::uint64_t running = 0;  // the bytes of the owner's other commits
+  // It has copies for a partition that frees finished work, and has fewer than kNearlyDrained
+  // unsettled messages.
+  bool is_for_drained_child = false;
 
   // Returns the bytes that the commit must leave free. A step must leave more than each later step
   // that has to happen before its records can be freed, or it would block that one. A redrive has
   // more than one segment of reserved space, because its source is freed by whole segments.
+  // A redrive returns messages to a parent, so the steps form a cycle, and no order of them is
+  // enough. A drained child therefore has room of its own, which its consumers soon give back.
   constexpr std::uint64_t kept(DiskRoom disk) const {
     constexpr std::array<std::uint64_t, 5> kSixteenths{33, 30, 28, 25, 16};  // by CommitStep
-    return kept_for_freeing(disk.total) * kSixteenths.at(static_cast<std::size_t>(step)) / 16;
+    const std::uint64_t sixteenths =
+        is_for_drained_child ? 12 : kSixteenths.at(static_cast<std::size_t>(step));
+    return kept_for_freeing(disk.total) * sixteenths / 16;
   }
   // Other owners may be writing to the same disk, so batches get smaller as the disk fills.
   constexpr std::uint64_t needed() const { return running + (can_shrink ? 8 : 1) * bytes; }

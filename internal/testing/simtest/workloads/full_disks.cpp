@@ -32,16 +32,19 @@ Task<void> Family::work_on_full_disks() {
   cluster_.judge.reach.hit("seen: work on full disks");
 }
 
-// If messages from a WAL or a parent took the last 2 %, no straggler could be copied any more.
+// If messages from a WAL or a parent took the last room, no straggler could be copied any more.
 void Family::check_room_for_freeing() {
   cluster_.observe();
-  std::vector<Time> scarce_since;
-  for (const int node : cluster_.joined())
-    scarce_since.push_back(cluster_.member(node).scarce_since);
-  std::ranges::sort(scarce_since, std::greater());
   for (Queue& queue : queues_) {
     const metastore::TopicRow* row = cluster_.newest()->topics.find(queue.name());
     if (row == nullptr || queue.source() != nullptr) continue;
+    const bool may_be_drained_child = !row->topic.parent.empty() && row->topic.freed_after_ms();
+    std::vector<Time> scarce_since;
+    for (const int node : cluster_.joined()) {
+      const Cluster::Member& member = cluster_.member(node);
+      scarce_since.push_back(may_be_drained_child ? member.spent_since : member.scarce_since);
+    }
+    std::ranges::sort(scarce_since, std::greater());
     const std::size_t needed =
         std::clamp<std::size_t>(row->topic.min_in_sync, 1, scarce_since.size());
     std::size_t unreported = 0;

@@ -235,13 +235,14 @@ bool Cluster::is_in_sync() const {
 
 void Cluster::observe() {
   for (const int node : joined()) {
-    const bool is_short = machine(node).disk().used_bytes() > kDiskBytes / 100 * 96;
-    member(node).short_since =
-        is_short ? std::min(member(node).short_since, sim.now()) : Time::max();
-    if (!is_short) member(node).accepted_while_short = 0;
-    const bool is_scarce = machine(node).disk().used_bytes() > kDiskBytes / 1000 * 982;
-    member(node).scarce_since =
-        is_scarce ? std::min(member(node).scarce_since, sim.now()) : Time::max();
+    const auto note = [&](Time& since, std::uint64_t per_mille) {
+      const bool is_above = machine(node).disk().used_bytes() > kDiskBytes / 1000 * per_mille;
+      since = is_above ? std::min(since, sim.now()) : Time::max();
+      return is_above;
+    };
+    if (!note(member(node).short_since, 960)) member(node).accepted_while_short = 0;
+    note(member(node).scarce_since, 982);
+    note(member(node).spent_since, 987);
     if (!machine(node).up() || !machine(node).component<Process>().runs) continue;
     metastore::ViewPtr view = machine(node).component<Process>().node.broker().view();
     if (!newest_ || view->applied > newest_->applied) newest_ = std::move(view);

@@ -29,7 +29,8 @@ class Cluster {
     bool in_rotation = false;         // a load balancer would send requests to it
     bool leaves = false;
     Time short_since = Time::max();        // its disk has had less than 4 % free
-    Time scarce_since = Time::max();       // and less than freeing needs
+    Time scarce_since = Time::max();       // and less than a redrive must leave
+    Time spent_since = Time::max();        // and less than the copies to a drained child must leave
     std::size_t accepted_while_short = 0;  // bytes
   };
 
