@@ -121,18 +121,30 @@ Task<void> Family::share_limit(Queue&) {
 
   const auto is_judged = watch_turns(queue, began);
   const Poll poll{1s, kLong, 10, one_of(cluster_.joined())};
-  std::int64_t urgent = 0, normal = 0;
+  std::int64_t urgent = 0, normal = 0, without_debt = 0;
   for (int round = 0; round < kRounds; ++round) {
-    (void)co_await receive(queue, poll);
-    for (const Job* job : queue.open()) {
-      if (job->lease && job->content.key == key) ++(job->content.priority == 1 ? urgent : normal);
+    const Received received = co_await request_messages(queue, poll);
+    co_await take(queue, received);
+    const std::vector<Job*> open = queue.open();
+    // Another key's job that comes earlier in the batch has had a spare turn. It is a debt of its
+    // priority, which postpones the limited key's own spare turns.
+    bool has_debt = false;
+    for (const Sighting& message : received.messages) {
+      const auto job =
+          std::ranges::find(open, message.number, [](const Job* j) { return j->content.number; });
+      if (job == open.end() || (*job)->content.key != key) {
+        has_debt = true;
+        continue;
+      }
+      ++((*job)->content.priority == 1 ? urgent : normal);
+      if (!has_debt) ++without_debt;
     }
     co_await ack_all(queue, poll.node);
   }
   if (is_judged()) {
     if (urgent < (kRounds - 2) * limit - normal_min)
       queue.fail(kProgress, cat("an urgent key has ", urgent, " jobs in ", kRounds, " batches"));
-    if (normal < normal_min)
+    if (normal < without_debt / 10 - 1)
       queue.fail(kProgress, cat("a key has had ", normal, " normal and ", urgent, " urgent jobs"));
     cluster_.judge.reach.hit("seen: priorities within a key's limit");
   }
