@@ -30,4 +30,8 @@ Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence
   return c.knowledge == Knowledge::followed ? silence / 8 : silence;
 }
 
+bool tolerates_failed_call(const Collection& c, Collection::Time silence) {
+  return !passes_silent(c) && !c.is_hindered && c.epoch_age < silence;
+}
+
 }  // namespace narad::replication

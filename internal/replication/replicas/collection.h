@@ -40,5 +40,8 @@ struct Collection {
 bool is_complete(const Collection& c, Collection::Time silence);
 // Returns the age at which consumers are served even so. It may be Time::max().
 Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence);
+// Whether a member that has not offered its state stays in the set although a call to it has
+// failed. It has just answered the comparison of logs, and it alone may have the last acks.
+bool tolerates_failed_call(const Collection& c, Collection::Time silence);
 
 }  // namespace narad::replication

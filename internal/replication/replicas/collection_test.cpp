@@ -21,6 +21,13 @@ TEST(Collection, ARestartedReplica_WaitsForASilentMemberHoweverLong) {
   EXPECT_TRUE(ends({.may_pass = true, .in_epoch = true, .has_working = true}));
 }
 
+TEST(Collection, ARestartedReplica_CallsAMemberAgainEarlyInItsEpoch) {
+  EXPECT_TRUE(tolerates_failed_call({.epoch_age = 1s}, kCollectionSilence));
+  for (const Collection& c : {Collection{.epoch_age = 2s}, Collection{.is_hindered = true},
+                              Collection{.knowledge = Knowledge::followed}})
+    EXPECT_FALSE(tolerates_failed_call(c, kCollectionSilence));
+}
+
 TEST(Collection, AllMembersRun_AFullDiskDoesNotStopConsumersButASlowEpochDoes) {
   EXPECT_TRUE(ends({.all_answer = true, .is_hindered = true}));
   EXPECT_FALSE(ends({.age = 10s, .refuses_commits = true, .all_answer = true}));

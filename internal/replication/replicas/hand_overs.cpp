@@ -43,6 +43,16 @@ void add_change(std::vector<metastore::ChangeReplicas>& entries, metastore::Repl
   entries.back().changes.push_back(std::move(change));
 }
 
+// After a restart or a failover, a copy that a move removes may be the only one with the last
+// leases and acks. An owner closes a partition only when it has shared those with every member.
+bool has_collected(const Context& context, const TopicPartition& id, const Assignment& row) {
+  if (!row.used) return true;
+  const auto open = context.partitions.find_open(id);
+  if (!open) return context.has_written(id, row.owner_epoch);
+  const auto* owner = dynamic_cast<const Owner*>(open->role.get());
+  return owner != nullptr && owner->has_collected();
+}
+
 // The caller's next look repeats what was refused.
 Task<void> propose_each(Context& context, std::vector<metastore::ChangeReplicas> entries) {
   for (metastore::ChangeReplicas& entry : entries)
@@ -71,6 +81,7 @@ Task<void> HandOvers::advance_moves() {
   const metastore::ViewPtr view = context_.metastore.view();
   std::vector<Order> orders, to_open;
   std::size_t open = 0;
+  bool collects = false;
   any_move_ = false;
   context_.for_each_unsettled(*view, [&](const std::string& topic, PartitionId p,
                                          const Assignment& row) {
@@ -81,12 +92,16 @@ Task<void> HandOvers::advance_moves() {
     const Order order{{topic, p}, row.incarnation, {step.replica}};
     if (step.kind == MoveStep::Kind::copy) {
       to_open.push_back(order);
+    } else if (step.kind == MoveStep::Kind::finish && !has_collected(context_, order.id, row)) {
+      collects = true;
+      if (!context_.partitions.find_open(order.id) && to_open.size() < kOpenHandOversMax)
+        to_open.push_back(order);
     } else if (!context_.partitions.find_open(order.id) || ++open <= kOpenHandOversMax) {
       orders.push_back(order);
     }
   });
   // Whether a move has a step to take depends only on the metadata. A step may fail, though.
-  step_due_ = !orders.empty() || !to_open.empty();
+  step_due_ = collects || !orders.empty() || !to_open.empty();
   if (!is_stopping()) co_await carry_out(std::move(orders), "their replicas move");
   for (const Order& order : to_open) {
     // After a failure, the next look tries again.

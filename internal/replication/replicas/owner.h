@@ -48,6 +48,8 @@ class Owner final : public storage::ReplicaRole,
   std::string why_waiting() const override { return core_.refusal(); }
   // Whether only the return of a silent member, or a promotion, lets it begin its epoch.
   bool awaits_silent_member() const { return awaits_silent_member_ && current(); }
+  // Whether it has collected enough of the members' consumer state to serve.
+  bool has_collected() const { return !withholds_; }
   void call_followers() override;
   void seek_room(const Error& why) override;
   bool is_known_to_fit(const RoomDemand& demand) const override;
@@ -187,6 +189,8 @@ class Owner final : public storage::ReplicaRole,
   void note_answers(const std::vector<MemberAnswer>& others);
   Collection collection_now(const Row& row, Nanos began) const;
   Task<void> collect();
+  // Whether the collection needs this follower too much to drop it after a failed call.
+  bool must_call_again(std::size_t follower) const;
   void begin_serving();
   std::optional<Error> why_consumers_wait() const;
   std::string remedy_for_silence() const;

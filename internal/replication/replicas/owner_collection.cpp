@@ -84,6 +84,12 @@ Task<void> Owner::collect() {
   }
 }
 
+bool Owner::must_call_again(std::size_t follower) const {
+  const Row row = current();
+  return row && row->is_in_sync(core_.follower(follower).replica) && !core_.has_offered(follower) &&
+         tolerates_failed_call(collection_now(row, led_since_), context_.options.silence);
+}
+
 void Owner::begin_serving() {
   withholds_ = lacks_acks_ = false;
   context_.lacking_acks.erase(id_);

@@ -24,8 +24,8 @@ struct Followed {
 Row unseen_row(const Context& context, const Followed& one) {
   Row row = context.row(one.id, one.incarnation);
   const PartitionReplica* own = row ? row->replica_on(context.node_id) : nullptr;
-  const bool is_needed = own != nullptr && row->used && row->owner_node != context.node_id &&
-                         row->is_in_sync(*own) && row->in_sync.size() <= row.min_in_sync;
+  const bool is_needed =
+      own != nullptr && row->used && row->owner_node != context.node_id && row->is_in_sync(*own);
   return is_needed && !context.has_seen_complete(one.id) ? row : Row{};
 }
 

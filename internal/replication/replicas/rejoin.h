@@ -1,7 +1,8 @@
 #pragma once
 // A follower that has restarted may serve without its owner only once it has seen the log complete
-// (collection.h). It sees that when it is admitted to the in-sync set again. But a set that cannot
-// spare it has never dropped it, and the owner of an idle partition makes no calls.
+// (collection.h), and the two may have stopped with different consumer state. An admission to the
+// in-sync set settles both. But the follower may never have left that set, and the owner of an idle
+// partition makes no calls.
 #include "internal/replication/replicas/context.h"
 
 namespace narad::replication {

@@ -46,14 +46,31 @@ class PlannedWork : public QueueTest {
     replicate();
     produce(4);
     for (const int node : {3, 1}) stop_in_order(node);
-    std::vector<api::LeasedMessage> jobs = consume_once(c, 2, parent).value();
+    return work_alone_and_stop(2);
+  }
+  // The same, but the others remain in the in-sync set.
+  std::vector<api::LeasedMessage> stop_after_crash_of_followers() {
+    const int owner = owner_of(c, parent);
+    for (const int node : {1, 2, 3}) {
+      if (node != owner) c.machine(node).kill(sim::Machine::Kill::process_exit);
+    }
+    return work_alone_and_stop(owner);
+  }
+  std::vector<api::LeasedMessage> work_alone_and_stop(int owner) {
+    std::vector<api::LeasedMessage> jobs = consume_once(c, owner, parent).value();
     EXPECT_THAT(jobs, SizeIs(4));
     for (int i = 0; i < 2; ++i) {
-      EXPECT_TRUE(ack(2, jobs.back()));
+      EXPECT_TRUE(ack(owner, jobs.back()));
       jobs.pop_back();
     }
-    stop_in_order(2);
+    stop_in_order(owner);
     return jobs;
+  }
+  void expect_only(const std::vector<api::LeasedMessage>& running) {
+    EXPECT_THAT(take(parent), IsEmpty());
+    EXPECT_EQ(progress(parent).in_flight, running.size());
+    for (const api::LeasedMessage& job : running) EXPECT_TRUE(ack(1, job));
+    EXPECT_EQ(progress(parent).backlog, 0U);
   }
   Result<void> ack(int node, const api::LeasedMessage& job) {
     return c.on(
@@ -90,10 +107,50 @@ TEST_F(PlannedWork, NodesStopInTurn_TheOthersWaitForTheLastOwnerAndNameIt) {
   EXPECT_EQ(ack(1, running.front()).error().code(), Errc::unavailable);
 
   boot({2});
-  EXPECT_THAT(take(parent), IsEmpty());
-  EXPECT_EQ(progress(parent).in_flight, 2U);
-  for (const api::LeasedMessage& job : running) EXPECT_TRUE(ack(1, job));
-  EXPECT_EQ(progress(parent).backlog, 0U);
+  expect_only(running);
+}
+
+TEST_F(PlannedWork, NodesStopInTurn_ABrokenConnectionDoesNotDropTheLastOwner) {
+  const std::vector<api::LeasedMessage> running = stop_in_turn();
+  boot({1, 3});
+  // The first call of the new epoch to node 2 is still on its way when node 3 has been admitted.
+  c.machine(1).disk().set_watch([this](sim::FsCall call, const std::string& path) {
+    if (call == sim::FsCall::pwrite && path.starts_with("/data/topics/orders/"))
+      c.net.set_link(c.machine(1).id(), c.machine(2).id(), {.latency_min = 200ms});
+  });
+  c.machine(2).boot();
+  while (row(parent).in_sync.size() < 3) c.sim.run_for(5ms);
+  c.net.reset_connections(c.machine(1).id(), c.machine(2).id());
+  c.machine(1).disk().set_watch({});
+  c.net.clear_links();
+  c.sim.run_for(10s);
+  expect_only(running);
+}
+
+TEST_F(PlannedWork, TheFollowersHaveStayedInSync_TheLastOwnerSharesAnIdlePartitionAfterItsStart) {
+  replicate();
+  produce(4);
+  const std::vector<api::LeasedMessage> running = stop_after_crash_of_followers();
+  boot({1, 2, 3});
+  stop_in_order(2);
+  expect_only(running);
+}
+
+TEST_F(PlannedWork, AMoveEndsRightAfterTheStartOfTheLastOwner_ItsAcksAndLeasesMoveToo) {
+  replicate();
+  produce(4);
+  ASSERT_TRUE(c.on(1, c.admin(1).pause_moves({{}, "", true})));
+  set(parent, &metastore::TopicPatch::replication_factor, 1U);
+  stop_in_order(2);
+  boot({2});
+  ASSERT_NE(owner_of(c, parent), 2);
+  const std::vector<api::LeasedMessage> running = stop_after_crash_of_followers();
+  for (const int node : {1, 2, 3}) c.machine(node).boot();
+  wait_until([&] { return c.ready(1) && c.ready(2) && c.ready(3); });
+  ASSERT_TRUE(c.on(1, c.admin(1).pause_moves({{}, "", false})));
+  wait_until([&] { return row(parent).replicas.size() == 1; });
+  ASSERT_EQ(owner_of(c, parent), 2);
+  expect_only(running);
 }
 
 TEST_F(PlannedWork, NodesStopInTurn_TheLastOwnerWaitsForItsFollowerAndNamesIt) {

@@ -37,12 +37,13 @@ class GuardedReplicas : public testing::Test, public Cluster {
     if (bytes) bytes->resize(as_chars(*bytes).find_last_not_of('\0') + 1);  // without its padding
     return bytes;
   }
-  void cut_power(std::initializer_list<int> nodes, const std::function<void()>& meanwhile) {
+  void cut_power(std::initializer_list<int> nodes, const std::function<void()>& meanwhile,
+                 Nanos afterwards = 20s) {
     sim.run_for(7s);
     for (const int i : nodes) machine(i).kill(sim::Machine::Kill::power_cut);
     meanwhile();
     for (const int i : nodes) machine(i).boot();
-    sim.run_for(20s);
+    sim.run_for(afterwards);
   }
 
   const TopicPartition id{"t", PartitionId(0)};
@@ -93,11 +94,14 @@ TEST_F(GuardedReplicas,
     for (const auto& reason : verdict.value().reasons) all += reason.detail;
     return all;
   };
-  cut_power({follower}, [&] { ASSERT_TRUE(replace_file(disk, file, as_bytes("garbage"))); });
+  const auto damage = [&] { ASSERT_TRUE(replace_file(disk, file, as_bytes("garbage"))); };
+  cut_power({follower}, damage, 1500ms);
+  EXPECT_THAT(reasons(owner), HasSubstr("damaged topic directory"));
+  sim.run_for(20s);  // the owner has now called the follower, and dropped it
   EXPECT_THAT(broker(follower).readiness().waiting_for,
               testing::Contains(testing::AllOf(HasSubstr("damaged topic: " + file),
                                                HasSubstr(to_hex16(topic.incarnation.value())))));
-  EXPECT_THAT(reasons(owner), HasSubstr("damaged topic directory"));
+  EXPECT_THAT(reasons(owner), HasSubstr("fewer working replicas in sync"));
   EXPECT_EQ(reasons(follower), "");
 
   ASSERT_TRUE(replace_file(disk, file, sound));
