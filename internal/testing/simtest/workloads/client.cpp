@@ -151,7 +151,10 @@ Task<Reply> Client::once(Request request) {
   NARAD_LOG_INFO(cluster_.client_env().log, "request", {"exchange", line});
   if (reply.status == 500 && !cluster_.suffers(kDiskErrors)) co_await give_up(line);
   // A node may close an idle connection just as a request is sent on it.
-  if (reply.status == 0 && reply.unsure && reply.span.to - reply.span.from > 100ms &&
+  // A removed node ends the requests that outlast http.shutdown_grace.
+  const Time length = reply.span.to - reply.span.from;
+  const bool is_overdue = cluster_.member(reply.via).leaves && length >= 10s;
+  if (reply.status == 0 && reply.unsure && length > 100ms && !is_overdue &&
       !cluster_.judge.has_incident_in(reply.span))
     co_await give_up("a healthy cluster has cut off a request: " + line);
   co_return reply;
