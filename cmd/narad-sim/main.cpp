@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <csignal>
 #include <cstdio>
 #include <cstdlib>
 #include <fstream>
@@ -257,6 +258,13 @@ int in_workers(unsigned workers, const std::function<Work(unsigned)>& work,
   return worst;
 }
 
+// The parent cannot tell which seed a worker was running when an assertion failed.
+void name_seed_on_abort(std::uint64_t seed) {
+  static std::string line;
+  line = cat("seed ", seed, ": the simulator has aborted\n");
+  (void)std::signal(SIGABRT, [](int) { (void)!::write(STDOUT_FILENO, line.data(), line.size()); });
+}
+
 unsigned processors() { return std::max(1u, std::thread::hardware_concurrency()); }
 
 // Runs seed_at(0), seed_at(1), ... up to the first that is empty, shared among one process for
@@ -273,6 +281,7 @@ int run_shared(const Arguments& a,
     int status = 0;
     for (std::uint64_t i = w; const auto seed = seed_at(i); i += workers) {
       options.first_seed = *seed;
+      name_seed_on_abort(*seed);
       const sim::Report report = sim::run_seeds(plans_of(a), scenario_of(a), options);
       add_summary(sum, summary(report));
       if (!report.failures.empty()) {

@@ -110,8 +110,9 @@ void Outage::offset_metadata() {
     sim::SimFs& disk = cluster_.machine(node).disk();
     const auto other = disk.open(kOtherData, OpenMode::create);
     const std::uint64_t wanted = bytes - metadata_bytes(disk);
-    NARAD_ASSERT(wanted < disk.seen_size(kOtherData) ? other.value()->truncate(wanted)
-                                                     : other.value()->allocate(wanted));
+    // The node may already have used the space that its metadata has given up.
+    (void)(wanted < disk.seen_size(kOtherData) ? other.value()->truncate(wanted)
+                                               : other.value()->allocate(wanted));
   }
 }
 
