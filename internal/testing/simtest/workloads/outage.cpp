@@ -231,9 +231,10 @@ std::size_t Outage::count_undone() const {
 Task<void> Outage::recover() {
   const bool begins_with_some = !chosen_ids_.empty() && random_.below(3) == 0;
   if (begins_with_some) co_await redrive_some();
-  // One redrive of all messages needs no workers, because it frees as much as it writes.
-  bool has_workers =
-      has_child_ || has_retired_ || queues_.size() > 1 || begins_with_some || random_.below(2) == 0;
+  // One redrive of all messages needs no workers, because it frees as much as it writes. With more
+  // nodes than copies, it may free other disks than those that it fills.
+  bool has_workers = has_child_ || has_retired_ || queues_.size() > 1 || begins_with_some ||
+                     random_.below(2) == 0 || cluster_.joined().size() > 3;
   std::optional<Patience> patience;
   Time advanced_at = cluster_.sim.now();
   while (count_undone() > 0) {
