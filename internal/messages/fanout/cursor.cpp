@@ -390,9 +390,8 @@ void Cursor::finish_batch() {
   dropped -= std::min(dropped, from.minus(batch.from()));
   if (dropped == 0) return;
   shared_.metrics.dropped(spec_, dropped);
-  // Operator: The child does not get the offsets from `from` up to `to`, unless it had them before
-  // its cursor file was lost. Raise the parent's retention. If they had not expired, check the
-  // parent's disk.
+  // Operator: The child does not get the offsets from `from` up to `to`, apart from those that it
+  // already has. Raise the parent's retention. If they had not expired, check the parent's disk.
   NARAD_LOG_WARN(env_.log, "fan-out skipped records that had expired or were unreadable",
                  {"partition", to_string(spec_.parent.id)}, {"child", spec_.child}, {"from", from},
                  {"to", batch.end()});

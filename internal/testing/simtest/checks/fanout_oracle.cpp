@@ -198,11 +198,19 @@ void FanoutOracle::expired(const LogName& name, Offset oldest) {
 void FanoutOracle::dropped(const LogName& log, const Drop& drop) {
   const std::string what = cat("the offsets ", drop.from, " to ", drop.to, " of ",
                                to_string(log.partition), " for child ", drop.child);
-  if (drop.counter < static_cast<double>(drop.to.minus(drop.from))) {
-    oracle_.violation(cat("the metric does not count ", what));
-  }
-  reach_.hit("fan-out: expired records counted");
   const auto& live = logs_[log].live;
+  // Some partitions of the child may have taken their part of a batch before it expired.
+  const auto is_copied = [&](const auto& entry) {
+    return std::ranges::any_of(links_, [&](const Link& link) {
+      return is_parent(link, log) && link.child.name == drop.child &&
+             first_copy(link, records_[entry.second].id);
+    });
+  };
+  const auto copied =
+      std::count_if(live.lower_bound(drop.from), live.lower_bound(drop.to), is_copied);
+  if (drop.counter + static_cast<double>(copied) < static_cast<double>(drop.to.minus(drop.from)))
+    oracle_.violation(cat("the metric does not count ", what));
+  reach_.hit("fan-out: expired records counted");
   for (auto at = live.lower_bound(drop.from); at != live.end() && at->first < drop.to; ++at) {
     if (!records_[at->second].expired) {
       // A former owner's log may have lost more than the present one.
