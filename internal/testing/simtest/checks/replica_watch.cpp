@@ -248,8 +248,8 @@ std::string ReplicaWatch::why_lacking(const LogName& log, const PartitionReplica
     const Bytes file = disk.durable_bytes(path).value_or(Bytes{});
     for (const auto& [at, frame] : it->second) {
       if (holds_frame(file, at, frame)) continue;
-      // The owner has expired the segment before this follower got the markers at its end.
-      if (expires && at >= file.size() &&
+      // The owner has removed the segment before this follower got the markers at its end.
+      if (removable && at >= file.size() &&
           committed->second.without_records.contains({it->first, at}) &&
           end_of_replica(disk, root, log).first > name)
         continue;

@@ -170,6 +170,11 @@ void VerdictCheck::check_online(const CopyImage& copy, const wire::CopyReport& r
                                 " at the owner and ", part.stranded, " stranded, but ");
   // Only a running owner shows its opening, which can prove more than its files.
   if (part.at_owner < accounted_for) oracle_.fail(cat(found, "fsck finds ", accounted_for));
+  // A source that has freed segments since they were copied cannot reproduce the move's receipt.
+  if (const auto file = fs_->seen_bytes(join_path(owner_.directory, kMoveMarkerFileName))) {
+    const std::optional<MoveMarker> marker = decode_marker_file(as_chars(*file));
+    provable = provable && !(marker && copy_.first > marker->receipt.first);
+  }
   if (part.at_owner > owners || (provable && part.at_owner + coincidences < owners))
     oracle_.fail(cat(found, "the owner has had ", owners));
   if (!part.unreadable.empty()) return reach_.hit("verdict: partial salvage");
