@@ -191,6 +191,8 @@ void FsckCheck::check(const std::vector<Node>& nodes, const char* when, Copies c
   reach_.hit(cat("fsck: ", when));
   for (const fsck::Finding& finding : report.findings()) {
     if (finding.kind == fsck::Kind::note || is_injected(finding)) continue;
+    if (finding.code == Code::partition_missing && nodes.size() == 1 && nodes[0].id == behind_)
+      continue;
     if (fsck::is_about_copy(finding.code) && copies == Copies::may_remain) {
       reach_.hit(cat("fsck: ", to_string(finding.code)));
       continue;

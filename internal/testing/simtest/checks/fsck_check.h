@@ -3,6 +3,7 @@
 // the run has injected. It reads clones, so it changes neither a disk's state nor its faults and
 // counters. The World owns it, and it survives every crash of the nodes.
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -49,6 +50,11 @@ class FsckCheck {
   }
   void stays_damaged(const std::string& path) { rotted_copies_.insert(path); }
   void recovered() { expected_.clear(); }
+  // Until the node has caught up, its metadata may assign it partitions that it has removed.
+  void metadata_emptied(int node) { behind_ = node; }
+  void caught_up(int node) {
+    if (behind_ == node) behind_.reset();
+  }
 
   // ---- checks
   // Whether the report may list copies that hold records which their partition's owner lacks.
@@ -76,6 +82,7 @@ class FsckCheck {
   // Parts of the paths of all copies of partitions with rot. A move copies damage as it is.
   std::set<std::string> rotted_copies_;
   bool staging_rotted_ = false;
+  std::optional<int> behind_;
   std::set<fsck::Code> expected_;
 };
 

@@ -255,6 +255,7 @@ void World::empty_raft(int node) {
   machine.disk().cancel_cut();
   NARAD_ASSERT(remove_tree(machine.disk(), "/data/metastore"));
   NARAD_ASSERT(machine.disk().sync_dir("/data"));
+  if (fsck_) fsck_->metadata_emptied(node);
   reach_.hit("Raft store emptied");
 }
 

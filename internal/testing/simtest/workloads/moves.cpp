@@ -131,6 +131,8 @@ void World::look() {
     shown_[i] = view;
     const metastore::ViewPtr& newest = ownership_.newest();
     const bool newer = newest == nullptr || view->applied > newest->applied;
+    if (fsck_ && newest != nullptr && view->applied >= newest->applied)
+      fsck_->caught_up(machines_[i]->id());
     if (newest != nullptr && newer) note_promotions(*newest, *view);
     const bool new_epoch = newest != nullptr && newer && !newest->cluster_id.empty() &&
                            newest->cluster_id != view->cluster_id;
