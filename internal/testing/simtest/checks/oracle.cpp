@@ -363,14 +363,15 @@ void Oracle::topic_read(const std::string& topic, Incarnation incarnation, Nanos
     const bool aged =
         state.retention && (clocks_unsure_ || now - m.accepted_at >= *state.retention);
     const bool excused = aged || (m.may_be_lost && !m.salvaged);
+    // Once: a later start may hand over again what was stranded or lost.
+    const bool was_withheld = std::exchange(m.withheld, false);
     if (m.state == State::accepted && n == 0 && !excused) {
       // A salvage leaves out what consumers of the copy had acked.
       if (m.salvaged ? m.delivered : is_on_lost_disk(m, id)) continue;
       violation(cat("message ", id, " of ", topic, "@", to_hex16(incarnation.value()),
                     " was accepted and is lost"));
     }
-    // Once: a later start may hand over again what was stranded.
-    if (std::exchange(m.withheld, false) && !m.delivered && n > 0 && !excused) {
+    if (was_withheld && !m.delivered && n > 0 && !excused) {
       violation(cat("message ", id, " of ", topic, " is stored and was never delivered"));
     }
     if (n > 1 + m.repeats) check_duplicates(m, id, n, reroutes);
