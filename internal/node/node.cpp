@@ -217,6 +217,7 @@ Task<Result<void>> Node::Impl::open_metastore() {
       status.unchecked_copies = moves && moves->has_unchecked_copies(status.drain_id);
       status.disk_missing = data->disks_missing() > 0;
       if (cleanup) status.damaged_topics = cleanup->damaged().names(wire::kDamagedTopicsMax);
+      status.rejoining = !replicas || replicas->is_rejoining();
       return status;
     });
     co_return ok();

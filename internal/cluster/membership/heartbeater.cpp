@@ -66,9 +66,9 @@ Task<void> Heartbeater::wait_for_time() {
   }
 }
 
-bool Heartbeater::hold_changed() const {
+bool Heartbeater::stop_facts_changed() const {
   const wire::DrainStatus now = drain_();
-  return now.hold_id != reported_.hold_id;
+  return now.hold_id != reported_.hold_id || now.rejoining != reported_.rejoining;
 }
 
 // Sends immediately when the leader changes, because a new leader has no heartbeats yet. So it does
@@ -80,13 +80,14 @@ Task<void> Heartbeater::run() {
     due_ = false;
     const std::uint64_t term = last_ ? last_->term : 0;
     const bool answered = co_await beat(leader);
-    const bool awaited = reported_.hold_id.value() != 0 && !reported_.nothing_left();
+    const bool awaited =
+        reported_.rejoining || (reported_.hold_id.value() != 0 && !reported_.nothing_left());
     Nanos pause = answered && !awaited ? options_.every : options_.retry;
     // A new leader's first response may lack the clocks of the other members.
     if (clock_ != nullptr && answered && last_->term != term)
       pause = std::min(pause, options_.retry);
     (void)co_await consensus_.changed().wait_until(Deadline::after(env_, pause), [&] {
-      return consensus_.leader_node() != leader || hold_changed() || due_ ||
+      return consensus_.leader_node() != leader || stop_facts_changed() || due_ ||
              consensus_.view()->feature_level != level;
     });
   }

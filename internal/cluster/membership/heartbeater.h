@@ -20,7 +20,7 @@ namespace narad::cluster {
 struct HeartbeatOptions {
   Nanos every = std::chrono::seconds(5);
   Nanos deadline = std::chrono::seconds(4);
-  // The interval after a failed heartbeat, and while a hold waits for the ingress WAL to empty.
+  // The interval after a failed heartbeat, and while safe-to-stop may be waiting for this node.
   Nanos retry = std::chrono::seconds(1);
 };
 
@@ -80,8 +80,8 @@ class Heartbeater {
  private:
   Task<void> run();
   Task<bool> beat(std::string leader);
-  // Returns true if this node's hold for a stop has changed since the last heartbeat.
-  bool hold_changed() const;
+  // Returns true if this node's hold or its rejoining has changed since the last heartbeat.
+  bool stop_facts_changed() const;
   std::string next_other();
   Task<HeartbeatOutcome> ask(std::string leader, wire::HeartbeatRequest request);
   static Task<HeartbeatOutcome> ask_own(MembershipService& service, wire::HeartbeatRequest request);

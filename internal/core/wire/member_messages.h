@@ -95,6 +95,9 @@ struct DrainStatus {
   // Topics whose replicas the node cannot use until an operator repairs their directories. A list
   // of kDamagedTopicsMax names may be incomplete.
   std::vector<std::string> damaged_topics = {};
+  // Since the node's start, one of its in-sync replicas has not been compared with the owner's.
+  // Either of them may be the only one with the last leases and acks.
+  bool rejoining = false;
 
   // Returns true if every accepted message is in a partition and the node accepts no more.
   bool empty_under(RaftIndex drain) const {

@@ -66,6 +66,7 @@ TEST(MemberMessages, Each_RoundTrips) {
   EXPECT_EQ(decode_heartbeat_request(encode(beat_with_the_time())).value(), beat_with_the_time());
   HeartbeatRequest damaged = beat();
   damaged.drain.damaged_topics = {"bills", "orders"};
+  damaged.drain.rejoining = true;
   EXPECT_EQ(decode_heartbeat_request(encode(damaged)).value(), damaged);
   const HeartbeatRequest held = beat_of_one_that_is_held();
   EXPECT_EQ(decode_heartbeat_request(encode(held)).value(), held);

@@ -35,6 +35,7 @@ void describe_drain(DrainStatus& m, json::Table& t) {
   t.optional("unjudged_copies", m.unchecked_copies);
   t.optional("disk_missing", m.disk_missing);
   t.optional("hold_id", m.hold_id);
+  t.optional("rejoining", m.rejoining);
   if (t.has("damaged_topics", !m.damaged_topics.empty()))
     t.list("damaged_topics", m.damaged_topics, kDamagedTopicsMax, kFreeTextBytesMax);
 }

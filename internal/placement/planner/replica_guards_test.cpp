@@ -84,6 +84,19 @@ TEST_F(ReplicaGuards, SafeToStop_CountsNoReplicaInADamagedTopicDirectory) {
   EXPECT_EQ(stop_rules(owner), "min_in_sync") << "a full list may leave topics out";
 }
 
+TEST_F(ReplicaGuards, SafeToStop_WaitsUntilRestartedFollowersHaveBeenCalled) {
+  const auto rejoining = [&](const std::string& node) -> bool& {
+    return std::ranges::find(facts.members, node, &wire::MemberFacts::id)->drain.value().rejoining;
+  };
+  rejoining(owner) = true;
+  EXPECT_EQ(stop_rules(owner), "") << "it follows no partition";
+  rejoining(follower) = true;
+  for (const std::string& node : {owner, follower, other})
+    EXPECT_EQ(stop_rules(node), "min_in_sync") << node;
+  leave_in_sync({owner, follower});
+  EXPECT_EQ(stop_rules(other), "");
+}
+
 TEST_F(ReplicaGuards, SafeToStop_AdvisesWaitingOnlyIfAReplicaIsSpare) {
   metastore::CreateTopic all = replicated("all", Incarnation(8), 4);
   all.min_in_sync = 4;

@@ -82,6 +82,17 @@ class StopCheck {
     return members;
   }
 
+  // A follower that does not work cannot catch up, and the other rules do not count on it.
+  void note_rejoining(const Assignment& a, const std::set<std::string>& unusable) {
+    const PartitionReplica* own = a.replica_on(node_);
+    if (!a.used || own == nullptr || !a.is_in_sync(*own)) return;
+    for (const PartitionReplica& replica : a.in_sync) {
+      if (replica.node == a.owner_node || unusable.contains(replica.node)) continue;
+      const wire::MemberFacts* f = facts_.find(replica.node);
+      if (f != nullptr && f->drain && f->drain->rejoining) rejoining_.insert(replica.node);
+    }
+  }
+
   void scan_partitions() {
     std::set<std::string> doubted;
     state_.members.for_each([&](const std::shared_ptr<const Member>& m) {
@@ -94,6 +105,7 @@ class StopCheck {
         const Assignment& a = row->assignments[p];
         const std::string name = to_string(TopicPartition{row->topic.name, PartitionId(p)});
         if (a.replicated()) {
+          note_rejoining(a, unusable);
           if (metastore::needs_replica_on(state_, row->topic, a, node_, doubted)) {
             (a.replicas.size() > row->topic.min_in_sync ? needed_ : always_needed_).add(name);
           } else if (metastore::needs_replica_on(state_, row->topic, a, node_, unusable)) {
@@ -130,6 +142,11 @@ class StopCheck {
     report(always_needed_,
            "The topic's min_in_sync equals its replication factor: lower it with narad topic edit, "
            "or accept the pause");
+    if (rejoining_.empty()) return;
+    add_reason(
+        StopRule::min_in_sync,
+        cat("the replicas on ", joined(rejoining_), " are still catching up after a start, so ",
+            node_, " may have the only record of the last leases and acks: wait, and check again"));
   }
 
   void check_store() {
@@ -252,6 +269,7 @@ class StopCheck {
   const wire::LeaderFacts& facts_;
   const std::set<std::string>& absent_;
   StopTally owned_, needed_, needed_for_damage_, always_needed_, sources_, inbound_, rescues_;
+  std::set<std::string> rejoining_;
   StopVerdict verdict_;
 };
 

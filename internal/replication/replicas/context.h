@@ -201,6 +201,7 @@ class Context {
   Event changed;  // notified when the first barrier has completed, and after each new view
   Stats stats;
   Stop stop = Stop::none;
+  bool is_rejoining = true;  // see rejoin.h
   // The nodes that have announced their departure (departures.h).
   std::multiset<std::string> departing;
   // The closed partitions whose hand-over is being proposed. `changed` is notified of a removal.

@@ -68,6 +68,7 @@ Task<void> rejoin_idle_partitions(Context& context) {
       owners.add(ask_for_calls(context, owner, std::move(partitions)));
     if (!by_owner.empty()) co_await owners.run();
   }
+  context.is_rejoining = false;
 }
 
 }  // namespace narad::replication

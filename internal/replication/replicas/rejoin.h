@@ -7,7 +7,8 @@
 
 namespace narad::replication {
 
-// Asks the owners of such partitions for a call, and returns when none is left.
+// Asks the owners of such partitions for a call, and clears Context::is_rejoining when none is
+// left.
 Task<void> rejoin_idle_partitions(Context& context);
 
 }  // namespace narad::replication

@@ -40,6 +40,8 @@ class Service final : private storage::ReplicaHost {
   bool awaits_silent_member(const TopicPartition& id) const;
   // Returns the number of this node's partitions that take no commits.
   std::size_t count_waiting() const;
+  // Whether an owner has yet to call an in-sync replica on this node since its start (rejoin.h).
+  bool is_rejoining() const { return context_.is_rejoining; }
   // Returns the progress of the moves of the partitions that this node owns.
   std::vector<wire::MoveReport> move_reports() const;
   const Stats& stats() const { return context_.stats; }

@@ -136,6 +136,20 @@ TEST_F(PlannedWork, TheFollowersHaveStayedInSync_TheLastOwnerSharesAnIdlePartiti
   expect_only(running);
 }
 
+TEST_F(PlannedWork, TheFollowersHaveStayedInSync_TheLastOwnerIsSafeToStopOnlyOnceItHasShared) {
+  replicate();
+  produce(4);
+  const std::vector<api::LeasedMessage> running = stop_after_crash_of_followers();
+  for (const int node : {1, 2, 3}) c.machine(node).boot();
+  wait_until([&] { return c.ready(1) && c.ready(2) && c.ready(3); });
+  wait_until([&] {
+    const auto verdict = c.on(1, c.admin(1).safe_to_stop("n2"));
+    return verdict && verdict.value().safe();
+  });
+  stop_in_order(2);
+  expect_only(running);
+}
+
 TEST_F(PlannedWork, AMoveEndsRightAfterTheStartOfTheLastOwner_ItsAcksAndLeasesMoveToo) {
   replicate();
   produce(4);

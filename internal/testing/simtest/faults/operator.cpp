@@ -216,10 +216,36 @@ Task<void> Operator::stop_all() { co_await stop(cluster_.joined()); }
 Task<void> Operator::restart_all() {
   const std::vector<int> nodes = cluster_.joined();
   const bool is_old = cluster_.newest()->feature_level < kSupportedFeatureLevel;
+  const bool stops_again = sim::Rng(random_).below(3) == 0 && nodes.size() > 1 && !action_.empty();
   begin(is_old ? kStopOfOldCluster : kOrderlyStop, {nodes.begin(), nodes.end()});
   co_await stop(nodes);
-  for (const int node : nodes) cluster_.start(node, 1ms * random_.below(4'000));
+  for (const int node : nodes) cluster_.start(node, 1ms * random_.below(stops_again ? 300 : 4'000));
+  if (stops_again) co_await restart_once_safe();
   co_await await_ready(nodes);
+}
+
+// The node stops as soon as safe-to-stop allows it, before any client has used its partitions.
+Task<void> Operator::restart_once_safe() {
+  std::vector<int> nodes = cluster_.joined();
+  co_await await("ready nodes", 90s, [&] {
+    return std::ranges::all_of(nodes, [this](int node) { return cluster_.is_ready(node); });
+  });
+  Request check{"GET",
+                cat("/v1/cluster/members/", cluster_.machine(node_).host(), "/safe-to-stop")};
+  check.node = other();
+  // A node with the only copy of a partition never becomes safe to stop.
+  const Time end = cluster_.sim.now() + 15s;
+  while ((co_await client_.once(check)).body["safe"].raw() != "true") {
+    if (cluster_.sim.now() > end) co_return;
+    co_await client_.wait(100ms);
+  }
+  cluster_.judge.reach.hit("seen: a stop right after a start of all nodes");
+  cluster_.stop(node_);
+  co_await await("a stop", 1min, [this] { return !cluster_.is_stopping(node_); });
+  std::erase(nodes, node_);
+  co_await await_ready(nodes);
+  co_await let_last();
+  cluster_.start(node_);
 }
 
 Task<void> Operator::restart_at_end() {

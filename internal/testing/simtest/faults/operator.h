@@ -49,6 +49,7 @@ class Operator {
   Task<void> stop(std::vector<int> nodes);
   Task<void> await_in_sync();
   Task<void> crash(std::vector<int> nodes, sim::Machine::Kill how);
+  Task<void> restart_once_safe();
   Task<void> restart_while_full(const std::vector<int>& nodes);
   Task<void> step_clock(Time by);
   Task<void> return_damaged();
