@@ -18,6 +18,9 @@
 namespace narad::wire {
 namespace {
 
+// An attempt is followed by 0 if it is new, 1 if it is repeated, or this and ConsumeCall::owned.
+constexpr std::uint8_t kRepeatWithOwned = 2;
+
 using binary::In;
 using binary::kRecordBytesMin;
 using binary::Out;
@@ -294,7 +297,12 @@ std::string encode(const ConsumeCall& call) {
   if (call.visibility || has_attempt) put_duration(out, call.visibility);
   if (has_attempt) {
     out.number(call.attempt.id);
-    out.u8(call.attempt.repeats ? 1 : 0);
+    const bool has_owned = call.attempt.repeats && !call.owned.empty();
+    out.u8(has_owned ? kRepeatWithOwned : static_cast<std::uint8_t>(call.attempt.repeats));
+    if (has_owned) {
+      out.number(call.owned.size());
+      for (const PartitionId partition : call.owned) out.number(partition.value());
+    }
   }
   if (call.id != 0) out.number(call.id);
   const bool has_terms = call.id != 0 && (call.fair != FairTerms() || call.holder);
@@ -318,7 +326,14 @@ Result<ConsumeCall> decode_consume(std::string_view body) {
   if (call.max == 0 || call.max > kItemsMax) in.fail();
   if (in.has_trailer()) call.bytes_max = in.number();
   if (in.has_trailer()) call.visibility = take_visibility(in);
-  if (in.has_trailer()) call.attempt = {in.number(), in.flag()};
+  if (in.has_trailer()) {
+    call.attempt.id = in.number();
+    const std::uint8_t kind = in.u8();
+    if (kind > kRepeatWithOwned) in.fail();
+    call.attempt.repeats = kind != 0;
+    for (std::size_t left = kind == kRepeatWithOwned ? in.count(1) : 0; left > 0; --left)
+      call.owned.push_back(in.partition());
+  }
   if (in.has_trailer()) call.id = in.number();
   call.takes_exhausted = call.id != 0 && in.has_trailer() && in.flag();
   if (call.id != 0 && in.has_trailer()) call.fair = take_terms(in);

@@ -44,6 +44,9 @@ struct ConsumeCall {
   bool takes_exhausted = false;                              // only with an id
   FairTerms fair = {};                                       // likewise
   HolderPtr holder = {};                                     // likewise
+  // Level 14, and only for the repeat of an attempt: the call fails with not_owner unless the
+  // receiver owns these partitions. Otherwise an empty response would hide the attempt's leases.
+  std::vector<PartitionId> owned = {};
 };
 struct LeasedRecord {
   ReceiptHandle handle;

@@ -148,6 +148,18 @@ TEST(BrokerMessages, FairTerms_ComeBackWithAConsume) {
   }
 }
 
+TEST(BrokerMessages, RepeatedAttempt_NamesThePartitionsThatTheReceiverMustOwn) {
+  const ConsumeCall call{.topic = "t",
+                         .partition = {},
+                         .attempt = {9, true},
+                         .id = 7,
+                         .owned = {PartitionId(0), PartitionId(5)}};
+  const ConsumeCall read = decode_consume(encode(call)).value();
+  EXPECT_TRUE(read.attempt.repeats);
+  EXPECT_EQ(read.owned, call.owned);
+  EXPECT_EQ(read.id, 7U);
+}
+
 TEST(BrokerMessages, Commit_ComesBackWhole) {
   const CommitCall call = commit_call();
   auto read = decode_commit(encode(call));

@@ -1,6 +1,7 @@
 // The part of Broker that polls the owners of a topic for a consumer, and waits between polls.
 #include <algorithm>
 #include <iterator>
+#include <map>
 #include <set>
 #include <utility>
 
@@ -39,6 +40,15 @@ std::optional<UnixMillis> oldest_of(const Result<std::vector<LeasedMessage>>& fo
 std::uint32_t owned_by(const metastore::TopicRow& row, const std::string& node) {
   return static_cast<std::uint32_t>(
       std::ranges::count(row.assignments, node, &Assignment::owner_node));
+}
+
+using PartitionsByOwner = std::map<std::string, std::vector<PartitionId>>;
+
+PartitionsByOwner partitions_by_owner(const Result<metastore::TopicRowPtr>& topic) {
+  PartitionsByOwner owned;
+  for (std::uint32_t p = 0; topic && p < topic.value()->assignments.size(); ++p)
+    owned[topic.value()->assignments[p].owner_node].emplace_back(p);
+  return owned;
 }
 
 }  // namespace
@@ -202,11 +212,13 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
 Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& complete) {
   Messages found;
   std::set<std::string> owners;  // that have yet to be asked
+  const auto owners_now = [&] {
+    return partitions_by_owner(row(request.topic, request.incarnation));
+  };
+  PartitionsByOwner asked;
   const auto add_owners = [&] {
-    const auto topic = row(request.topic, request.incarnation);
-    if (!topic) return;
-    for (const Assignment& assignment : topic.value()->assignments)
-      owners.insert(assignment.owner_node);
+    asked = owners_now();
+    for (const auto& [owner, partitions] : asked) owners.insert(owner);
   };
   add_owners();
   if (owners.empty()) co_return found;
@@ -224,8 +236,9 @@ Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& comp
       part = co_await consume_at(owner, request);
     }
     // The leases may be on their way to another owner.
-    if (!part && part.error().code() == Errc::not_owner && found.empty() &&
-        co_await wait_to_retry(until)) {
+    const bool has_moved = part ? part.value().empty() && asked != owners_now()
+                                : part.error().code() == Errc::not_owner;
+    if (has_moved && found.empty() && co_await wait_to_retry(until)) {
       add_owners();
       continue;
     }
@@ -376,6 +389,8 @@ Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
                          request.fair == FairTerms::probe() ? nullptr : request.holder};
   if (local_.feature_level() >= kClientsFeatureLevel)
     call.bytes_max = std::min(answer_bytes_max(request.bytes_max), answer_sizes_.limit(owner));
+  if (request.attempt.repeats && local_.feature_level() >= kTrueCountsFeatureLevel)
+    call.owned = partitions_by_owner(row(request.topic, request.incarnation))[owner];
   const Nanos began = env_.clock.mono();
   const RaftIndex applied = view()->applied;
   // A call that cannot be revoked must not be cut short.

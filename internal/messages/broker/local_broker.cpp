@@ -275,6 +275,18 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   co_return *trouble;
 }
 
+Result<void> LocalBroker::check_owns(const std::string& topic, Incarnation incarnation,
+                                     const std::vector<PartitionId>& partitions) const {
+  if (partitions.empty()) return ok();
+  NARAD_TRY(const auto found, row(topic, incarnation));
+  const bool owns_all = std::ranges::all_of(partitions, [&](PartitionId p) {
+    return p.value() < found->assignments.size() &&
+           found->assignments[p.value()].owner_node == node_id_;
+  });
+  if (!owns_all) return storage::changing_owner();
+  return ok();
+}
+
 bool LocalBroker::is_attended(Incarnation topic) {
   const metastore::ViewPtr view = metastore_.view();
   const std::optional<Nanos> at = rotations_.of(*view, topic).attended_at;

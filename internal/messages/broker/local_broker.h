@@ -63,6 +63,9 @@ class LocalBroker {
                                                    std::uint32_t max,
                                                    std::uint32_t* unavailable = nullptr,
                                                    LeaseTerms terms = {});
+  // Errors: not_found, and not_owner unless this node owns all of the partitions.
+  Result<void> check_owns(const std::string& topic, Incarnation incarnation,
+                          const std::vector<PartitionId>& partitions) const;
   // Whether a client of this node has just polled all of the topic's partitions here.
   bool is_attended(Incarnation topic);
   // ---- These are in local_fair.cpp.

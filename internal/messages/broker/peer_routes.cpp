@@ -35,6 +35,8 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   auto call = wire::decode_consume(request.body);
   if (!call) co_return refuse(call.error());
   wire::ConsumeCall& c = call.value();
+  if (auto owns = local->check_owns(c.topic, c.incarnation, c.owned); !owns)
+    co_return refuse(owns.error());
   std::uint32_t unavailable = 0;
   DeliveryLimits limits = 0;
   const LeaseTerms terms{c.bytes_max, c.visibility,      &limits, true,    c.attempt,

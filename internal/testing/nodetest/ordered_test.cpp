@@ -559,6 +559,30 @@ TEST_F(InOrder, AttemptIsRepeatedDuringAMove_ItGetsItsMessages) {
   }
 }
 
+TEST_F(InOrder, AttemptIsRepeatedAtANodeThatLags_ItGetsItsMessages) {
+  begin_with(3, kOrdered);
+  put("a1");
+  const auto leader = [&] { return c.running(2).node.metastore().leader().node; };
+  while (leader() == "n1") restart(1, true);
+  replicate();
+  ASSERT_EQ(owner_of(c, parent), 2);
+  api::ConsumeRequest request{parent.name, parent.incarnation, {}, 10};
+  request.attempt.id = 7;
+  const auto consume = [&] { return texts_of(c.on(1, c.broker(1).consume(request)).value()); };
+  ASSERT_THAT(consume(), ElementsAre("a1"));
+  sim::SimFs& disk = c.machine(1).disk();
+  disk.set_watch([&disk](sim::FsCall, const std::string& path) {
+    disk.faults.sync_latency = path.starts_with("/data/metastore") ? 300ms : 0ms;
+  });
+  ASSERT_TRUE(c.on(2, c.admin(2).start_move({{parent.name, PartitionId(0)}, "n3", {}})));
+  const auto owner_for = [&](int node) {
+    return c.broker(node).view()->assignment(parent.name, PartitionId(0))->owner_node;
+  };
+  while (owner_for(2) != "n3") c.sim.run_for(1ms);
+  ASSERT_EQ(owner_for(1), "n2");
+  EXPECT_THAT(consume(), ElementsAre("a1"));
+}
+
 TEST_F(InOrder, StoredLease_RunsOutAndCountsAsADelivery) {
   begin_with(1, kOrdered);
   put("a1");
