@@ -2,6 +2,7 @@
 #include "internal/operations/interface/replicas.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/queue_for_test.h"
+#include "pkg/async/timeout.h"
 
 namespace narad::node {
 namespace {
@@ -308,7 +309,11 @@ TEST_F(PlannedWork, AStoppingOwnerDoesNotKnowWhetherItHasHandedOver_ItConfirmsNo
   const auto stopped = begin_stop(2);
   c.sim.run_for(2200ms);
   ASSERT_FALSE(*stopped);
-  EXPECT_FALSE(ack(2, job));
+  // No listener makes the stop wait for this request, so it must end before the node does.
+  auto acking = c.broker(2).settle(parent.name, parent.incarnation, job.handle, SettleMode::ack);
+  const auto acked = c.on(2, with_timeout(c.machine(2).env(), 300ms, std::move(acking)));
+  ASSERT_FALSE(*stopped);
+  EXPECT_FALSE(acked && *acked);
   end_stop(2, stopped);
 }
 
