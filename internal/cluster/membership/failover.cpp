@@ -113,7 +113,8 @@ void Failover::report(const std::vector<PlannedChange>& plan) {
     if (is_failover(key.first)) {
       failovers_ += changes.size();
       // Operator: Node `from` or its disk failed. Restart or repair it, and it catches up. If it
-      // was only slow, raise `replication.failover_after`.
+      // was only slow, raise `replication.failover_after`. This is normal while the whole cluster
+      // stops or starts.
       NARAD_LOG_WARN(env_.log, "partitions failed over to other replicas", {"from", key.second},
                      {"why", describe(key.first)}, {"partitions", changes.size()},
                      {"first", first});
