@@ -220,6 +220,8 @@ Task<Result<void>> Node::Impl::open_metastore() {
       status.rejoining = !replicas || replicas->is_rejoining();
       return status;
     });
+    plane->membership().failover().await_restarts_while(
+        [this] { return !replicas || replicas->awaits_restarts(); });
     co_return ok();
   }
   const raftnode::Status group = metastore->raft_status();
@@ -466,6 +468,9 @@ void Node::Impl::open_replication() {
   };
   how.timed = [this](const TopicPartition& id, Nanos took, std::uint64_t bytes) {
     if (stalls) stalls->on_log_written(id, took, bytes);
+  };
+  how.follows_orderly_stop = [this] {
+    return !ingress || !ingress->is_open() || ingress->follows_orderly_stop();
   };
   if (options.wrap_replica_metastore)
     wrapped_metastore = options.wrap_replica_metastore(*metastore);

@@ -27,7 +27,7 @@ Task<void> Failover::run() {
     }
     planned_ = std::move(basis);
     std::vector<PlannedChange> plan =
-        scan_.plan(*consensus_.view(), {planned_.nodes, planned_.drops_absent});
+        scan_.plan(*consensus_.view(), {planned_.nodes, planned_.drops_absent, planned_.expected});
     // Faults that all nodes have at once are recorded one after another, and need no failover.
     awaited_faults = !awaited_faults && std::ranges::count(plan, ChangeReason::owner_disk_faulty,
                                                            &PlannedChange::reason) > 0;
@@ -64,14 +64,21 @@ bool Failover::any_topic_is_replicated() {
   return replicated_topics_ > 0;
 }
 
-Failover::Basis Failover::current_basis(const RaftView& raft) const {
+Failover::Basis Failover::current_basis(const RaftView& raft) {
   const metastore::Versions versions = consensus_.view()->versions;
-  Basis basis{
-      {}, env_.clock.mono() >= next_drop_, versions.members, versions.topics, versions.assignments};
+  Basis basis{{},
+              env_.clock.mono() >= next_drop_,
+              {},
+              versions.members,
+              versions.topics,
+              versions.assignments};
   for (const auto& [node, contact] : raft.contacts) {
     const Presence least =
         leadership_.rejoining.contains(node) ? Presence::uncertain : Presence::present;
     basis.nodes.emplace(node, std::max(least, presence_of(contact, options_.timing)));
+    if (!awaits_restarts_()) continue;
+    if (contact.responds) responded_.insert(node);
+    if (!responded_.contains(node)) basis.expected.insert(node);
   }
   return basis;
 }

@@ -49,8 +49,9 @@ class FailoverPlanner {
             [&](const PartitionReplica& r) { return is_lost(r) || !lists(change_.replicas, r); });
     replace_owner();
     if (inputs_.drops_absent) {
-      drop_if(ChangeReason::follower_absent,
-              [&](const PartitionReplica& r) { return presence(r.node) == Presence::absent; });
+      drop_if(ChangeReason::follower_absent, [&](const PartitionReplica& r) {
+        return presence(r.node) == Presence::absent && !is_expected(r);
+      });
     }
     if (is_usable(change_.owner) || !row.used) replace_lost_disks();
     if (!reason_) return std::nullopt;
@@ -69,6 +70,10 @@ class FailoverPlanner {
   bool is_lost(const PartitionReplica& replica) const {
     const metastore::Member* member = state_.members.find(replica.node);
     return member == nullptr || std::ranges::count(member->disks, replica.disk) == 0;
+  }
+  bool is_expected(const PartitionReplica& replica) const {
+    return inputs_.expected.contains(replica.node) && !is_lost(replica) &&
+           state_.members.find(replica.node)->status != metastore::MemberStatus::dead;
   }
   // REQUIRES: !is_lost(replica).
   bool is_faulty(const PartitionReplica& replica) const {
@@ -161,7 +166,7 @@ class FailoverPlanner {
     if (next == nullptr) return;
     ++given_[next->node];
     const PartitionReplica former = std::exchange(change_.owner, *next);
-    if (may_shrink()) std::erase(change_.in_sync, former);
+    if (may_shrink() && !is_expected(former)) std::erase(change_.in_sync, former);
     note(*reason, former.node);
   }
 
@@ -224,7 +229,7 @@ std::string_view describe(ChangeReason reason) {
 }
 
 void FailoverScan::follow(const metastore::State& state, const FailoverInputs& inputs) {
-  Basis basis{inputs.nodes, inputs.drops_absent, state.versions.members};
+  Basis basis{inputs.nodes, inputs.drops_absent, inputs.expected, state.versions.members};
   // Whether a node lags affects only the choice among successors.
   for (auto& [node, presence] : basis.nodes) presence = std::max(presence, Presence::lagging);
   if (basis != basis_) {

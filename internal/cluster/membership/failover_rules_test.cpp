@@ -61,6 +61,18 @@ struct WithReplicas : MembersFixture {
   }
 };
 
+TEST(FailoverRules, ANodeIsExpectedToStart_ItLosesItsPartitionButStaysInSync) {
+  WithReplicas c;
+  c.seen.nodes["n1"] = Presence::absent;
+  c.seen.expected = {"n1"};
+  c.settle();
+  EXPECT_NE(c.row("t").owner_node, "n1");
+  EXPECT_EQ(c.row("t").in_sync.size(), 3U);
+  c.seen.expected.clear();
+  c.settle();
+  EXPECT_EQ(c.row("t").in_sync.size(), 2U);
+}
+
 TEST(Presence, Contact_IsJudgedBySilenceAndExit) {
   EXPECT_EQ(presence_of({true, true, false, 0ms}, {}), Presence::present);
   EXPECT_EQ(presence_of({true, false, false, 0ms}, {}), Presence::lagging);

@@ -514,6 +514,8 @@ bool Ingress::has_begun(OriginId origin) const {
   return vouches_for(origin) && !impl_->inherited.origins.contains(origin);
 }
 
+bool Ingress::follows_orderly_stop() const { return !impl_->inherited.origins.empty(); }
+
 Claim Ingress::claim(OriginId origin) const {
   const Impl& self = *impl_;
   if (!self.was_opened || !vouches_for(origin)) return {};

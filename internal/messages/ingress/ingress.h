@@ -141,6 +141,8 @@ class Ingress {
   bool vouches_for(OriginId origin) const;
   // Returns whether this process began the origin. Otherwise a mirror may have dispatched it too.
   bool has_begun(OriginId origin) const;
+  // Returns whether the last process left a valid stop record. REQUIRES: is_open().
+  bool follows_orderly_stop() const;
   Claim claim(OriginId origin) const;
   // Returns the sequence from which a restart would dispatch.
   Sequence stored_checkpoint() const;

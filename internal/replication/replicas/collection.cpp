@@ -7,7 +7,14 @@ namespace {
 // for a follower's restart.
 constexpr int kSilencesForLostState = 20;
 
-bool passes_silent(const Collection& c) { return c.may_pass || c.knowledge != Knowledge::none; }
+// A marker precedes the collection, so the last process may have stopped between the two.
+Knowledge trusted_knowledge(const Collection& c) {
+  return c.awaits_restarts && c.knowledge == Knowledge::served ? Knowledge::none : c.knowledge;
+}
+
+bool passes_silent(const Collection& c) {
+  return c.may_pass || trusted_knowledge(c) != Knowledge::none;
+}
 
 }  // namespace
 
@@ -23,12 +30,14 @@ bool is_complete(const Collection& c, Collection::Time silence) {
 }
 
 Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence) {
-  if (c.knowledge == Knowledge::none) return Collection::Time::max();
+  if (trusted_knowledge(c) == Knowledge::none) return Collection::Time::max();
   if (c.is_damaged) return kSilencesForLostState * silence;
   if (c.knowledge == Knowledge::current || c.one_is_silent) return {};
   // That is enough for one exchange, and adds little to a failover.
   return c.knowledge == Knowledge::followed ? silence / 8 : silence;
 }
+
+bool expects_silent_members(const Collection& c) { return c.awaits_restarts && !passes_silent(c); }
 
 bool tolerates_failed_call(const Collection& c, Collection::Time silence) {
   return !passes_silent(c) && !c.is_hindered && c.epoch_age < silence;

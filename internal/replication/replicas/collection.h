@@ -22,6 +22,8 @@ struct Collection {
   // The owner has served since it opened the partition, or decide_takeover() has let it pass a
   // silent member.
   bool may_pass = false;
+  // This process has just started after an orderly stop, and another member is not marked dead.
+  bool awaits_restarts = false;
   Time age{0};
 
   bool in_epoch = false;
@@ -40,6 +42,8 @@ struct Collection {
 bool is_complete(const Collection& c, Collection::Time silence);
 // Returns the age at which consumers are served even so. It may be Time::max().
 Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence);
+// Whether a silent member may be neither passed nor dropped, although min_in_sync would allow it.
+bool expects_silent_members(const Collection& c);
 // Whether a member that has not offered its state stays in the set although a call to it has
 // failed. It has just answered the comparison of logs, and it alone may have the last acks.
 bool tolerates_failed_call(const Collection& c, Collection::Time silence);

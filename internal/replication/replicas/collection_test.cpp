@@ -28,6 +28,17 @@ TEST(Collection, ARestartedReplica_CallsAMemberAgainEarlyInItsEpoch) {
     EXPECT_FALSE(tolerates_failed_call(c, kCollectionSilence));
 }
 
+TEST(Collection, AfterAnOrderlyStop_OnlyAnOwnerThatHasSeenItsLogCompletePassesASilentMember) {
+  for (const Knowledge knowledge : {Knowledge::none, Knowledge::served}) {
+    const Collection c{.knowledge = knowledge, .awaits_restarts = true, .refuses_commits = true};
+    EXPECT_TRUE(expects_silent_members(c));
+    EXPECT_FALSE(ends(c));
+    EXPECT_EQ(wait_of_consumers(c, kCollectionSilence), Collection::Time::max());
+    EXPECT_FALSE(expects_silent_members({.knowledge = knowledge}));
+  }
+  EXPECT_FALSE(expects_silent_members({.knowledge = Knowledge::followed, .awaits_restarts = true}));
+}
+
 TEST(Collection, AllMembersRun_AFullDiskDoesNotStopConsumersButASlowEpochDoes) {
   EXPECT_TRUE(ends({.all_answer = true, .is_hindered = true}));
   EXPECT_FALSE(ends({.age = 10s, .refuses_commits = true, .all_answer = true}));

@@ -16,6 +16,8 @@ namespace narad::replication {
 namespace {
 
 constexpr Nanos kFirstBarrierDeadline = std::chrono::seconds(5);
+// After a stop of all nodes, the manual lets each start this long after the majority.
+constexpr Nanos kRestartWindow = std::chrono::seconds(30);
 constexpr Nanos kFirstBarrierRetry = std::chrono::milliseconds(100);
 constexpr std::uint64_t kGentleRate = 10'000'000;  // bytes per second, under the gentle throttle
 constexpr Nanos kFailureMemory = std::chrono::seconds(10);
@@ -67,12 +69,18 @@ void Context::for_each_unsettled(const metastore::State& state, const VisitOwned
   });
 }
 
+bool Context::awaits_restarts() const {
+  return (!started() || env.clock.mono() - started_at_ < kRestartWindow) &&
+         options.follows_orderly_stop();
+}
+
 Task<void> Context::pass_first_barrier() {
   while (!first_barrier_) {
     if (metastore.leader().node.empty()) {
       co_await metastore.changed().wait();
     } else if (const auto index = co_await metastore.barrier(kFirstBarrierDeadline)) {
       first_barrier_ = index.value();
+      started_at_ = env.clock.mono();
     } else {
       co_await sleep_for(env, kFirstBarrierRetry);
     }

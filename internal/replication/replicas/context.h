@@ -58,6 +58,8 @@ struct Options {
   std::function<Task<Result<void>>(TopicPartition)> make_room = {};
   // Receives the duration and the size of each write of a follower. May be empty.
   std::function<void(const TopicPartition&, Nanos, std::uint64_t bytes)> timed = {};
+  // Whether the last process of this node stopped in good order, or that is not known yet.
+  std::function<bool()> follows_orderly_stop = [] { return false; };
 };
 
 // Totals since the process started.
@@ -121,6 +123,8 @@ class Context {
   // Completes the barrier that must precede this process's first act as an owner or follower.
   Task<void> pass_first_barrier();
   bool started() const { return first_barrier_.has_value(); }
+  // Whether all nodes may have stopped with this one, and the others may still be about to start.
+  bool awaits_restarts() const;
 
   // ---- epochs
   // Whether the owner may append the marker of this epoch: no process has ever written in it.
@@ -235,6 +239,7 @@ class Context {
   peer::Caller& caller_;
   mutable metastore::Selection unsettled_;
   std::optional<RaftIndex> first_barrier_;
+  Nanos started_at_{0};  // monotonic; the time of that barrier
   std::map<TopicPartition, Written> written_;
   std::map<TopicPartition, Complete> complete_;
   std::size_t prune_complete_at_ = 0;  // its size

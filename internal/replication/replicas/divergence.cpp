@@ -98,12 +98,14 @@ Takeover decide_takeover(const Assignment& row, std::uint32_t min_in_sync, const
   const bool proven = completeness == Completeness::proven && answering + spares >= min_in_sync;
   const bool passes_dead = !incomplete && (answering >= min_in_sync || proven || loss_accepted);
   std::vector<PartitionReplica> silent;
+  bool expects_one = false;
   for (const MemberAnswer& other : others) {
     if (other.state || other.lost || (other.dead && passes_dead)) continue;
     silent.push_back(other.replica);
+    expects_one = expects_one || (other.expected && !loss_accepted);
   }
   if (silent.empty()) return {Step::write, {}, short_log ? committed : Offset(0)};
-  if (incomplete) return {Step::wait, silent};
+  if (incomplete || expects_one) return {Step::wait, silent};
   if (row.in_sync.size() >= min_in_sync + silent.size()) return {Step::drop, silent};
   // An owner that loses its followers one after the other leaves such a set. With proof, its
   // successor need not wait for the dead mark before it lets a spare catch up. Nor need the replica

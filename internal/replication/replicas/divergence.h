@@ -47,6 +47,7 @@ struct MemberAnswer {
   std::optional<ReplicaState> state;  // nullopt if it did not answer
   bool dead = false;                  // marked dead
   bool lost = false;                  // its disk is gone
+  bool expected = false;              // it may be about to start, with later consumer state
 };
 
 // Whether some member has a journal of leases with all committed entries.

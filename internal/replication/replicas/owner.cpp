@@ -205,8 +205,10 @@ Task<Result<bool>> Owner::compare_logs(Row row) {
   std::optional<delivery::LeaseVersion> own_leases;
   if (stored_leases_.is_ordered() && !leases_.has_begun())
     own_leases = stored_leases_.latest_version();
-  const std::vector<MemberAnswer> others =
+  std::vector<MemberAnswer> others =
       co_await context_.ask_in_sync(id_, row, on_progress, own_leases);
+  const bool expects_members = expects_silent_members(collection_now(row, asked_at));
+  for (MemberAnswer& other : others) other.expected = expects_members && !other.dead;
   const auto spares = std::ranges::count_if(row->replicas, [&](const PartitionReplica& replica) {
     const metastore::Member* member = row.view->members.find(replica.node);
     return !row->is_in_sync(replica) && member != nullptr &&

@@ -8,6 +8,17 @@
 #include "pkg/base/text.h"
 
 namespace narad::replication {
+namespace {
+
+bool awaits_restarts(const Context& context, const Row& row) {
+  const auto may_start = [&](const PartitionReplica& replica) {
+    return replica.node != context.node_id && row.view->has_disk(replica) &&
+           row.view->members.find(replica.node)->status != metastore::MemberStatus::dead;
+  };
+  return context.awaits_restarts() && std::ranges::any_of(row->in_sync, may_start);
+}
+
+}  // namespace
 
 // Only an owner writes a marker or a journal in the epochs of its ownership.
 Knowledge Owner::knowledge_at_open() const {
@@ -28,6 +39,7 @@ void Owner::begin_collection() {
     collection_.one_is_silent = std::ranges::any_of(row->in_sync, [this](const auto& member) {
       return context_.was_silent_recently(member.node);
     });
+    collection_.awaits_restarts = awaits_restarts(context_, row);
   }
   withholds_ = wait_of_consumers(collection_, context_.options.silence) > Nanos(0);
   if (withholds_) stored_leases_.set_collecting(true);
@@ -49,6 +61,7 @@ Collection Owner::collection_now(const Row& row, Nanos began) const {
   const Nanos now = context_.env.clock.mono();
   Collection c = collection_;
   c.may_pass = c.may_pass || !withholds_ || awaits_promotion(*row);
+  c.awaits_restarts = awaits_restarts(context_, row);
   c.age = now - began;
   c.in_epoch = core_.epoch().has_value();
   c.epoch_age = now - led_since_;

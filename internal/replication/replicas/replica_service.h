@@ -42,6 +42,7 @@ class Service final : private storage::ReplicaHost {
   std::size_t count_waiting() const;
   // Whether an owner has yet to call an in-sync replica on this node since its start (rejoin.h).
   bool is_rejoining() const { return context_.is_rejoining; }
+  bool awaits_restarts() const { return context_.awaits_restarts(); }
   // Returns the progress of the moves of the partitions that this node owns.
   std::vector<wire::MoveReport> move_reports() const;
   const Stats& stats() const { return context_.stats; }

@@ -173,6 +173,13 @@ int Operator::other() const {
 
 // ---- planned work ------------------------------------------------------------------------------
 
+Task<void> Operator::await_stops() {
+  co_await await("a stop", 1min, [this] {
+    return std::ranges::none_of(cluster_.joined(),
+                                [this](int node) { return cluster_.is_stopping(node); });
+  });
+}
+
 Task<void> Operator::stop(std::vector<int> nodes) {
   // A distant node takes longer for its copies than the others take to stop.
   if (nodes.size() > 1 && random_.below(2) == 0) {
@@ -190,13 +197,10 @@ Task<void> Operator::stop(std::vector<int> nodes) {
   const Time gap = 1ms * (random_.below(2) == 0 ? 0 : random_.below(3'000));
   for (; !nodes.empty(); nodes.erase(nodes.begin())) {
     std::swap(nodes.front(), nodes[random_.below(nodes.size())]);
-    cluster_.stop(nodes.front());
+    cluster_.stop(last_stopped_ = nodes.front());
     if (nodes.size() > 1 && gap > 0s) co_await client_.wait(gap);
   }
-  co_await await("a stop", 1min, [this] {
-    return std::ranges::none_of(cluster_.joined(),
-                                [this](int node) { return cluster_.is_stopping(node); });
-  });
+  co_await await_stops();
   cluster_.net.clear_links();
 }
 
@@ -216,17 +220,41 @@ Task<void> Operator::stop_all() { co_await stop(cluster_.joined()); }
 Task<void> Operator::restart_all() {
   const std::vector<int> nodes = cluster_.joined();
   const bool is_old = cluster_.newest()->feature_level < kSupportedFeatureLevel;
-  const bool stops_again = sim::Rng(random_).below(3) == 0 && nodes.size() > 1 && !action_.empty();
+  constexpr Task<void> (Operator::* kStarts[])() = {
+      &Operator::restart_once_safe, &Operator::start_one_late, &Operator::stop_all_again};
+  const std::uint64_t start = sim::Rng(random_).below(2 * std::size(kStarts));
   begin(is_old ? kStopOfOldCluster : kOrderlyStop, {nodes.begin(), nodes.end()});
   co_await stop(nodes);
-  for (const int node : nodes) cluster_.start(node, 1ms * random_.below(stops_again ? 300 : 4'000));
-  if (stops_again) co_await restart_once_safe();
+  if (start < std::size(kStarts) && nodes.size() > 1 && !action_.empty()) {
+    co_await (this->*kStarts[start])();
+  } else {
+    for (const int node : nodes) cluster_.start(node, 1ms * random_.below(4'000));
+  }
   co_await await_ready(nodes);
+}
+
+// The node that has stopped last starts when the others have failed over its partitions.
+Task<void> Operator::start_one_late() {
+  for (const int node : cluster_.joined()) {
+    if (node != last_stopped_) cluster_.start(node, 1ms * random_.below(1'000));
+  }
+  co_await client_.wait(1ms * random_.range(5'000, 20'000));
+  cluster_.start(last_stopped_);
+}
+
+// All nodes stop while the new owners collect from the node that has started last.
+Task<void> Operator::stop_all_again() {
+  co_await start_one_late();
+  co_await client_.wait(1ms * random_.range(1, 1'500));
+  for (const int node : cluster_.joined()) cluster_.stop(node);
+  co_await await_stops();
+  co_await start_one_late();
 }
 
 // The node stops as soon as safe-to-stop allows it, before any client has used its partitions.
 Task<void> Operator::restart_once_safe() {
   std::vector<int> nodes = cluster_.joined();
+  for (const int node : nodes) cluster_.start(node, 1ms * random_.below(300));
   co_await await("ready nodes", 90s, [&] {
     return std::ranges::all_of(nodes, [this](int node) { return cluster_.is_ready(node); });
   });
@@ -241,7 +269,7 @@ Task<void> Operator::restart_once_safe() {
   }
   cluster_.judge.reach.hit("seen: a stop right after a start of all nodes");
   cluster_.stop(node_);
-  co_await await("a stop", 1min, [this] { return !cluster_.is_stopping(node_); });
+  co_await await_stops();
   std::erase(nodes, node_);
   co_await await_ready(nodes);
   co_await let_last();

@@ -49,6 +49,10 @@ class Operator {
   Task<void> stop(std::vector<int> nodes);
   Task<void> await_in_sync();
   Task<void> crash(std::vector<int> nodes, sim::Machine::Kill how);
+  Task<void> await_stops();
+  // These start the nodes after a stop of all.
+  Task<void> start_one_late();
+  Task<void> stop_all_again();
   Task<void> restart_once_safe();
   Task<void> restart_while_full(const std::vector<int>& nodes);
   Task<void> step_clock(Time by);
@@ -82,6 +86,7 @@ class Operator {
   Cluster& cluster_;
   Client client_;
   Time clock_corrected_at_ = -kLong;
+  int last_stopped_ = 0;
   // Of the line that is being carried out:
   std::string_view action_;
   int node_ = 0;
