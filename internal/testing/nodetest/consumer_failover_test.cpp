@@ -304,8 +304,14 @@ TEST_F(ConsumerFailover, OwnerDiesWhileItsSuccessorsAcksAreRepaired_ItWaitsForTh
         return disk.seen_bytes("/data/topics/orders/p00000/consumer.offset.unreadable").has_value();
       },
       10s));
-  lose_owner();
-  ASSERT_EQ(owner_of(c, parent), 3);
+  // The other follower's acks arrive later than an owner with intact acks would wait for them.
+  c.net.set_link(c.machine(1).id(), c.machine(3).id(), {.latency_min = 200ms});
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  wait_until(
+      [&] { return c.broker(3).view()->assignment("orders", PartitionId(0))->owner_node == "n3"; });
+  const auto early = consume_once(c, 3, parent);
+  EXPECT_TRUE(!early || early.value().empty());
+  c.sim.run_for(3s);
   EXPECT_EQ(deliveries(), Counts{});
 }
 

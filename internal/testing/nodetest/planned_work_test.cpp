@@ -57,26 +57,12 @@ class PlannedWork : public QueueTest {
     }
     return work_alone_and_stop(owner);
   }
-  // It does not wait until they are ready, which they may be only when they have given node 2 up.
-  void boot_without_node_2() {
-    for (const int node : {1, 3}) c.machine(node).boot();
-    c.sim.run_for(20s);
-  }
-  void stop_together(const std::vector<int>& nodes) {
-    std::map<int, std::shared_ptr<bool>> stopped;
-    for (const int node : nodes) stopped[node] = begin_stop(node);
-    for (const auto& [node, flag] : stopped) end_stop(node, flag);
-  }
-  // The followers cannot leave the in-sync set, as in a larger cluster whose voters stop first.
-  std::vector<api::LeasedMessage> stop_without_leader() {
-    replicate();
-    produce(4);
-    for (const int node : {1, 2, 3}) cut_off(node);
+  // An owner makes no calls for a closed partition.
+  void close_at_owner() {
     c.sim.run_for(5s);
-    stop_together({1, 3});
-    c.net.heal();
-    EXPECT_THAT(c.broker(2).view()->assignment("orders", PartitionId(0))->in_sync, SizeIs(3));
-    return work_alone_and_stop(2);
+    const auto nothing = [](FileSystem&) -> Result<std::string> { return std::string(); };
+    ASSERT_TRUE(c.on(2, c.running(2).node.partitions().with_closed(
+                            {parent.name, PartitionId(0)}, [] { return ok(); }, nothing)));
   }
   std::vector<api::LeasedMessage> work_alone_and_stop(int owner) {
     std::vector<api::LeasedMessage> jobs = consume_once(c, owner, parent).value();
@@ -147,42 +133,6 @@ TEST_F(PlannedWork, NodesStopInTurn_ABrokenConnectionDoesNotDropTheLastOwner) {
   c.net.clear_links();
   c.sim.run_for(10s);
   expect_only(running);
-}
-
-TEST_F(PlannedWork, AllNodesStopAgainBeforeTheCollection_TheMarkerIsNoProofOfIt) {
-  const std::vector<api::LeasedMessage> running = stop_in_turn();
-  boot({1, 3});
-  // Node 2 stops when it has answered the comparison of logs, and node 1 is writing its marker.
-  bool is_marking = false;
-  c.machine(1).disk().set_watch([&](sim::FsCall call, const std::string& path) {
-    is_marking |= call == sim::FsCall::pwrite && path.starts_with("/data/topics/orders/");
-  });
-  c.machine(2).boot();
-  ASSERT_TRUE(c.sim.run_until([&] { return is_marking; }, 1min));
-  c.machine(1).disk().set_watch({});
-  c.machine(2).kill(sim::Machine::Kill::process_exit);
-  c.sim.run_for(20ms);
-  stop_together({1, 3});
-  boot_without_node_2();
-  EXPECT_FALSE(consume_once(c, 1, parent));
-  boot({2});
-  expect_only(running);
-}
-
-TEST_F(PlannedWork, TheFollowersStopWithoutALeader_TheyWaitForTheLastOwner) {
-  const std::vector<api::LeasedMessage> running = stop_without_leader();
-  boot_without_node_2();
-  ASSERT_NE(owner_of(c, parent), 2);
-  EXPECT_FALSE(consume_once(c, 1, parent));
-  boot({2});
-  expect_only(running);
-}
-
-TEST_F(PlannedWork, TheFollowersStopWithoutALeader_TheyGoOnIfTheLastOwnerStaysDown) {
-  stop_without_leader();
-  boot_without_node_2();
-  c.sim.run_for(20s);
-  EXPECT_THAT(take(parent), SizeIs(4));
 }
 
 TEST_F(PlannedWork, TheFollowersHaveStayedInSync_TheLastOwnerSharesAnIdlePartitionAfterItsStart) {
@@ -284,6 +234,7 @@ TEST_F(PlannedWork, TheLastOwnerReturnsWithoutItsFollower_ItServesOn) {
 TEST_F(PlannedWork, AFollowerStops_ItHasLeftTheInSyncSetBeforeItExits) {
   replicate();
   produce(1);
+  close_at_owner();
   const auto stopped = begin_stop(3);
   wait_until([&] { return *stopped; });
   EXPECT_EQ(c.broker(2).view()->assignment("orders", PartitionId(0))->in_sync.size(), 2U);
@@ -293,7 +244,7 @@ TEST_F(PlannedWork, TheFollowerOfTwoCopiesHasRestarted_ItTakesOverAnIdlePartitio
   set(parent, &metastore::TopicPatch::replication_factor, 2U);
   wait_until([&] { return row(parent).in_sync.size() == 2 && !row(parent).moving(); });
   produce(3);
-  c.sim.run_for(5s);
+  close_at_owner();
   const int follower = row(parent).replica_on("n1") != nullptr ? 1 : 3;
   stop_in_order(follower);
   boot({follower});
@@ -503,6 +454,70 @@ TEST_F(PlannedWork, AllNodesStopRightAfterAProduce_TheMessageIsStoredOnce) {
   for (const int node : {1, 2, 3}) end_stop(node, stopped[static_cast<std::size_t>(node - 1)]);
   boot({1, 2, 3});
   EXPECT_EQ(received(parent), numbers(0, 20));
+}
+
+// After a stop of all nodes, node 2 starts late. It is marked dead only after the default time.
+class LateStart : public PlannedWork {
+ protected:
+  LateStart() {
+    configure = [](Config& config) { config.timing.dead_after = Config::Timing().dead_after; };
+  }
+  void boot_without_node_2() {
+    for (const int node : {1, 3}) c.machine(node).boot();
+    c.sim.run_for(20s);
+  }
+  void stop_together(const std::vector<int>& nodes) {
+    std::map<int, std::shared_ptr<bool>> stopped;
+    for (const int node : nodes) stopped[node] = begin_stop(node);
+    for (const auto& [node, flag] : stopped) end_stop(node, flag);
+  }
+  // The followers cannot leave the in-sync set, as in a larger cluster whose voters stop first.
+  std::vector<api::LeasedMessage> stop_without_leader() {
+    replicate();
+    produce(4);
+    for (const int node : {1, 2, 3}) cut_off(node);
+    c.sim.run_for(5s);
+    stop_together({1, 3});
+    c.net.heal();
+    EXPECT_THAT(c.broker(2).view()->assignment("orders", PartitionId(0))->in_sync, SizeIs(3));
+    return work_alone_and_stop(2);
+  }
+};
+
+TEST_F(LateStart, AllNodesStopAgainBeforeTheCollection_TheMarkerIsNoProofOfIt) {
+  const std::vector<api::LeasedMessage> running = stop_in_turn();
+  boot({1, 3});
+  // Node 2 stops when it has answered the comparison of logs, and node 1 is writing its marker.
+  bool is_marking = false;
+  c.machine(1).disk().set_watch([&](sim::FsCall call, const std::string& path) {
+    is_marking |= call == sim::FsCall::pwrite && path.starts_with("/data/topics/orders/");
+  });
+  c.machine(2).boot();
+  ASSERT_TRUE(c.sim.run_until([&] { return is_marking; }, 1min));
+  c.machine(1).disk().set_watch({});
+  c.machine(2).kill(sim::Machine::Kill::process_exit);
+  c.sim.run_for(20ms);
+  stop_together({1, 3});
+  boot_without_node_2();
+  EXPECT_FALSE(consume_once(c, 1, parent));
+  boot({2});
+  expect_only(running);
+}
+
+TEST_F(LateStart, TheFollowersStopWithoutALeader_TheyWaitForTheLastOwner) {
+  const std::vector<api::LeasedMessage> running = stop_without_leader();
+  boot_without_node_2();
+  ASSERT_NE(owner_of(c, parent), 2);
+  EXPECT_FALSE(consume_once(c, 1, parent));
+  boot({2});
+  expect_only(running);
+}
+
+TEST_F(LateStart, TheFollowersStopWithoutALeader_TheyGoOnIfTheLastOwnerStaysDown) {
+  stop_without_leader();
+  boot_without_node_2();
+  c.sim.run_for(20s);
+  EXPECT_THAT(take(parent), SizeIs(4));
 }
 
 }  // namespace
