@@ -76,7 +76,8 @@ TEST_F(Redrives, DuringAHandOver_TheOldOwnerReportsNothing) {
   reject_all(parent);
   ASSERT_EQ(take(dead).size(), 1U);  // the hand-over waits for this lease
   ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"dead", PartitionId(0)}, "n1", {}})));
-  c.sim.run_for(250ms);
+  const auto open = c.running(3).node.partitions().find_open({"dead", PartitionId(0)});
+  wait_until([&] { return open->standing().handing_over; });
   ASSERT_EQ(owner_of(c, dead), 3);
   const Redrive done = redrive();
   EXPECT_EQ(done.tally, (RedriveTally{0, 0, 1, {}}));
