@@ -18,6 +18,9 @@ using namespace std::chrono_literals;
 // An owner that is silent for the first of these times gets the second for its next call.
 constexpr Nanos kFirstAskDeadline = 1500ms, kAskDeadline = 5s;
 constexpr Nanos kSlowFailure = 1s;  // an owner that fails faster than this is not skipped
+// How long the repeat of an attempt waits for a new owner. That is enough for an election and a
+// failover.
+constexpr Nanos kAttemptWait = 5s;
 constexpr Nanos kProbeInterval = 250ms;
 constexpr std::uint64_t kRoundsPerYield = 64;
 
@@ -209,46 +212,44 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
   co_return found;
 }
 
+// All owners are asked again while some of the leases may be on their way to another one.
 Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& complete) {
-  Messages found;
-  std::set<std::string> owners;  // that have yet to be asked
   const auto owners_now = [&] {
     return partitions_by_owner(row(request.topic, request.incarnation));
   };
-  PartitionsByOwner asked;
-  const auto add_owners = [&] {
-    asked = owners_now();
-    for (const auto& [owner, partitions] : asked) owners.insert(owner);
+  const auto may_be_replaced = [&](const std::string& owner, Errc failure) {
+    const bool is_silent = failure == Errc::owner_down || failure == Errc::unreachable;
+    return failure == Errc::not_owner ||
+           (is_silent && is_alive(owner) && failovers_.is_replicated(request.topic));
   };
-  add_owners();
-  if (owners.empty()) co_return found;
   request.attempt.repeats = true;
   request.limits = nullptr;
-  complete = true;
-  const Deadline until = retry_deadline();
-  while (!owners.empty()) {
-    const std::string owner = std::move(owners.extract(owners.begin()).value());
-    Result<Messages> part = Error(Errc::owner_down, "");
-    if (owner == node_id_) {
-      part = co_await local_.consume(request.topic, request.incarnation, std::nullopt, request.max,
-                                     nullptr, terms_of(request));
-    } else if (remote_ != nullptr && answers_soon(owner)) {
-      part = co_await consume_at(owner, request);
+  const std::uint32_t wanted = request.max;
+  Messages most;
+  for (const Deadline until = Deadline::after(env_, kAttemptWait);;) {
+    const PartitionsByOwner owners = owners_now();
+    Messages found;
+    bool changes = false;
+    complete = !owners.empty();
+    for (const auto& entry : owners) {
+      const std::string& owner = entry.first;
+      request.max = wanted - static_cast<std::uint32_t>(found.size());
+      Result<Messages> part = Error(Errc::owner_down, "");
+      if (owner == node_id_) {
+        part = co_await local_.consume(request.topic, request.incarnation, std::nullopt,
+                                       request.max, nullptr, terms_of(request));
+      } else if (remote_ != nullptr && answers_soon(owner)) {
+        part = co_await consume_at(owner, request);
+      }
+      complete = complete && part;
+      changes = changes || (!part && may_be_replaced(owner, part.error().code()));
+      if (part) std::ranges::move(part.value(), std::back_inserter(found));
+      if (found.size() >= wanted) co_return found;
     }
-    // The leases may be on their way to another owner.
-    const bool has_moved = part ? part.value().empty() && asked != owners_now()
-                                : part.error().code() == Errc::not_owner;
-    if (has_moved && found.empty() && co_await wait_to_retry(until)) {
-      add_owners();
-      continue;
-    }
-    complete = complete && part;
-    if (!part) continue;
-    request.max -= static_cast<std::uint32_t>(part.value().size());
-    std::ranges::move(part.value(), std::back_inserter(found));
-    if (request.max == 0) break;
+    if (!changes && owners == owners_now()) co_return found;
+    if (found.size() >= most.size()) most = std::move(found);
+    if (!co_await wait_to_retry(until)) co_return most;
   }
-  co_return found;
 }
 
 Task<Result<Broker::Messages>> Broker::poll_here(const ConsumeRequest& request,

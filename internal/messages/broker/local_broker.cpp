@@ -259,7 +259,12 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
                                       std::move(options), terms.limits);
     if (!part) {
       // A failing partition does not block the others. One that has just moved is not a failure.
-      if (!pinned && !terms.attempt.repeats && part.error().code() == Errc::not_owner) continue;
+      if (!pinned && part.error().code() == Errc::not_owner) {
+        if (!terms.attempt.repeats) continue;
+        // The caller repeats again, to get all of the attempt's leases in one response.
+        messages.clear();
+        co_return part.error();
+      }
       // A caller polls again for records that are on their way.
       if (!trouble || !is_store_fetching(*trouble)) trouble = part.error();
       ++failed;

@@ -583,6 +583,64 @@ TEST_F(InOrder, AttemptIsRepeatedAtANodeThatLags_ItGetsItsMessages) {
   EXPECT_THAT(consume(), ElementsAre("a1"));
 }
 
+// An attempt holds a message of each of two partitions on node 2. A third partition has one ready.
+class SplitAttempt : public QueueTest {
+ protected:
+  void SetUp() override {
+    begin(3);
+    metastore::TopicSpec spec = topic_spec("fifo", 3);
+    spec.ordering = kOrdered;
+    spec.replication_factor = 3;
+    topic = c.on(1, c.broker(1).create_topic(spec)).value();
+    c.sim.run_for(2s);
+    for (const std::uint32_t partition : {0U, 1U, 2U}) move(partition, partition < 2 ? "n2" : "n3");
+    c.sim.run_for(5s);
+    store(0);
+    store(1);
+    request = {topic.name, topic.incarnation, {}, 10};
+    request.attempt.id = 7;
+    ASSERT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
+    store(2);
+  }
+  void move(std::uint32_t partition, const std::string& to) {
+    if (row_of(topic)->assignments[partition].owner_node == to) return;
+    ASSERT_TRUE(c.on(1, c.admin(1).start_move({{topic.name, PartitionId(partition)}, to, {}})));
+  }
+  void store(std::uint32_t partition) {
+    CommitBatch batch;
+    batch.incarnation = topic.incarnation;
+    const UnixMillis now = c.machine(1).clock().wall_millis();
+    batch.records.push_back(
+        {Sequence(1), messages_of(topic, {cat('p', partition)}, now, id_source).front()});
+    auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(1));
+    ASSERT_TRUE(c.on(1, target.commit({topic.name, PartitionId(partition)}, std::move(batch))));
+  }
+  Texts repeat() { return texts_of(c.on(1, c.broker(1).consume(request)).value()); }
+
+  Topic topic;
+  MessageIdSource id_source{9, 9};
+  api::ConsumeRequest request;
+};
+
+TEST_F(SplitAttempt, OnePartitionMoves_EveryRepeatGetsAllOfItsMessages) {
+  move(1, "n1");
+  for (int i = 0; i < 100; ++i) {
+    ASSERT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1")) << i;
+    c.sim.run_for(30ms);
+  }
+  EXPECT_EQ(row_of(topic)->assignments[1].owner_node, "n1");
+}
+
+TEST_F(SplitAttempt, ItsOwnerExits_TheRepeatWaitsInsteadOfTakingOtherMessages) {
+  c.machine(2).kill(sim::Machine::Kill::process_exit);
+  EXPECT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
+}
+
+TEST_F(SplitAttempt, ItsOwnerLosesPower_TheRepeatWaitsInsteadOfTakingOtherMessages) {
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  EXPECT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
+}
+
 TEST_F(InOrder, StoredLease_RunsOutAndCountsAsADelivery) {
   begin_with(1, kOrdered);
   put("a1");
