@@ -143,8 +143,9 @@ Task<Result<void>> Node::Impl::open_all() {
   co_return ok();
 }
 
+// A node may catch up while it stops, when its listeners have already closed.
 void Node::Impl::become_ready() {
-  if (ready) return;
+  if (ready || shutting_down) return;
   ready = true;
   if (plane) plane->membership().heartbeats().changed().notify_all();  // see await_time()
   moves->start([this] { return ingress->durable_end().value(); });

@@ -601,6 +601,13 @@ class SplitAttempt : public QueueTest {
     request.attempt.id = 7;
     ASSERT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
     store(2);
+    // A change of owner then takes long enough for a repeat to meet it.
+    for (const int node : {1, 2, 3}) {
+      sim::SimFs& disk = c.machine(node).disk();
+      disk.set_watch([&disk](sim::FsCall, const std::string& path) {
+        disk.faults.sync_latency = path.starts_with("/data/metastore") ? 200ms : 0ms;
+      });
+    }
   }
   void move(std::uint32_t partition, const std::string& to) {
     if (row_of(topic)->assignments[partition].owner_node == to) return;

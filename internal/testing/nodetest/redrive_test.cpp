@@ -92,7 +92,9 @@ TEST_F(Redrives, HandOverWhileAStepWaitsForTheRate_EveryMessageIsCounted) {
   reject_all(parent);
   ASSERT_TRUE(start_redrive({.to = "", .rate = 1}));
   ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"dead", PartitionId(0)}, "n1", {}})));
-  EXPECT_EQ(finish().tally, (RedriveTally{4, 0, 0, {}}));
+  const Redrive done = finish();
+  EXPECT_EQ(done.tally, (RedriveTally{4, 0, 0, {}}));
+  EXPECT_EQ(done.steps, 4U) << "the old owner has reported a step that moved nothing";
 }
 
 TEST_F(Redrives, WithIds_MovesOnlyThoseAndNamesTheMissingOnes) {
