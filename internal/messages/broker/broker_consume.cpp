@@ -246,7 +246,9 @@ Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& comp
       if (part) std::ranges::move(part.value(), std::back_inserter(found));
       if (found.size() >= wanted) co_return found;
     }
-    if (!changes && owners == owners_now()) co_return found;
+    // An attempt that holds leases is no new one, so it is worth waiting for any other failure too.
+    changes = changes || (!complete && !found.empty()) || owners != owners_now();
+    if (!changes) co_return found;
     if (found.size() >= most.size()) most = std::move(found);
     if (!co_await wait_to_retry(until)) co_return most;
   }

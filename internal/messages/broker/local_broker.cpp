@@ -305,17 +305,17 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartitio
                                                                    DeliveryLimits* limits) {
   const Purpose purpose = options.exhausted ? Purpose::dead_letter : Purpose::lease;
   std::vector<LeasedMessage> messages;
+  // An empty result would tell the repeat of an attempt that it holds nothing.
+  const bool repeats = options.attempt.repeats;
   // A partition that was closed because it has just moved is not unavailable.
   const auto unless_moved = [&](const Error& error) -> Result<std::vector<LeasedMessage>> {
     const storage::Standing now = standing(*row, id);
-    if (now.move == MoveState::gone) return storage::new_owner();
+    if (now.move == MoveState::gone || (now.replaced && repeats)) return storage::new_owner();
     if (now.replaced) return messages;
     return error;
   };
   const auto opened = co_await open_for(purpose, *row, id);
   if (!opened) co_return unless_moved(opened.error());
-  // An empty result would tell the repeat of an attempt that it holds nothing.
-  const bool repeats = options.attempt.repeats;
   if (!opened.value()) {
     if (repeats) co_return storage::changing_owner();
     if (limits != nullptr && is_paused(*metastore_.view(), id.topic))

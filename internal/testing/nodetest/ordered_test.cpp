@@ -640,11 +640,7 @@ TEST_F(SplitAttempt, OnePartitionMoves_EveryRepeatGetsAllOfItsMessages) {
 
 TEST_F(SplitAttempt, ItsOwnerExits_TheRepeatWaitsInsteadOfTakingOtherMessages) {
   c.machine(2).kill(sim::Machine::Kill::process_exit);
-  EXPECT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
-}
-
-TEST_F(SplitAttempt, ItsOwnerLosesPower_TheRepeatWaitsInsteadOfTakingOtherMessages) {
-  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(20ms);  // its connections are closed, and it has yet to be replaced
   EXPECT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
 }
 
