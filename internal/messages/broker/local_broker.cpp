@@ -259,12 +259,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
                                       std::move(options), terms.limits);
     if (!part) {
       // A failing partition does not block the others. One that has just moved is not a failure.
-      if (!pinned && part.error().code() == Errc::not_owner) {
-        if (!terms.attempt.repeats) continue;
-        // The caller repeats again, to get all of the attempt's leases in one response.
-        messages.clear();
-        co_return part.error();
-      }
+      if (!pinned && !terms.attempt.repeats && part.error().code() == Errc::not_owner) continue;
       // A caller polls again for records that are on their way.
       if (!trouble || !is_store_fetching(*trouble)) trouble = part.error();
       ++failed;
@@ -274,6 +269,11 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
     for (const auto& m : part.value()) bytes += m.record.bytes();
     std::move(part.value().begin(), part.value().end(), std::back_inserter(messages));
     if (messages.size() >= max) break;
+  }
+  // The caller asks again, to get all of the attempt's leases in one response.
+  if (terms.attempt.repeats && trouble && !messages.empty() && messages.size() < max) {
+    messages.clear();
+    co_return trouble->with_code(Errc::not_owner);
   }
   if (!messages.empty() || !trouble) co_return std::exchange(messages, {});
   if (unavailable != nullptr) *unavailable = failed;

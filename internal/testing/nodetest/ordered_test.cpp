@@ -588,19 +588,19 @@ class SplitAttempt : public QueueTest {
  protected:
   void SetUp() override {
     begin(3);
-    metastore::TopicSpec spec = topic_spec("fifo", 3);
+    metastore::TopicSpec spec = topic_spec("fifo", 6);
     spec.ordering = kOrdered;
     spec.replication_factor = 3;
     topic = c.on(1, c.broker(1).create_topic(spec)).value();
     c.sim.run_for(2s);
-    for (const std::uint32_t partition : {0U, 1U, 2U}) move(partition, partition < 2 ? "n2" : "n3");
-    c.sim.run_for(5s);
-    store(0);
-    store(1);
+    for (std::uint32_t p = 0; p < topic.partitions; ++p) owned[owner(p)].push_back(p);
+    ASSERT_EQ(owned["n2"].size(), 2U);
+    store(owned["n2"][0], "p0");
+    store(owned["n2"][1], "p1");
     request = {topic.name, topic.incarnation, {}, 10};
     request.attempt.id = 7;
     ASSERT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
-    store(2);
+    store(owned["n3"].at(0), "p2");
     // A change of owner then takes long enough for a repeat to meet it.
     for (const int node : {1, 2, 3}) {
       sim::SimFs& disk = c.machine(node).disk();
@@ -609,33 +609,33 @@ class SplitAttempt : public QueueTest {
       });
     }
   }
-  void move(std::uint32_t partition, const std::string& to) {
-    if (row_of(topic)->assignments[partition].owner_node == to) return;
-    ASSERT_TRUE(c.on(1, c.admin(1).start_move({{topic.name, PartitionId(partition)}, to, {}})));
+  std::string owner(std::uint32_t partition) {
+    return row_of(topic)->assignments[partition].owner_node;
   }
-  void store(std::uint32_t partition) {
+  void store(std::uint32_t partition, const std::string& text) {
     CommitBatch batch;
     batch.incarnation = topic.incarnation;
     const UnixMillis now = c.machine(1).clock().wall_millis();
-    batch.records.push_back(
-        {Sequence(1), messages_of(topic, {cat('p', partition)}, now, id_source).front()});
+    batch.records.push_back({Sequence(1), messages_of(topic, {text}, now, id_source).front()});
     auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(1));
     ASSERT_TRUE(c.on(1, target.commit({topic.name, PartitionId(partition)}, std::move(batch))));
   }
   Texts repeat() { return texts_of(c.on(1, c.broker(1).consume(request)).value()); }
 
   Topic topic;
+  std::map<std::string, std::vector<std::uint32_t>> owned;
   MessageIdSource id_source{9, 9};
   api::ConsumeRequest request;
 };
 
 TEST_F(SplitAttempt, OnePartitionMoves_EveryRepeatGetsAllOfItsMessages) {
-  move(1, "n1");
+  const std::uint32_t moved = owned["n2"][1];
+  ASSERT_TRUE(c.on(1, c.admin(1).start_move({{topic.name, PartitionId(moved)}, "n1", {}})));
   for (int i = 0; i < 100; ++i) {
     ASSERT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1")) << i;
     c.sim.run_for(30ms);
   }
-  EXPECT_EQ(row_of(topic)->assignments[1].owner_node, "n1");
+  EXPECT_EQ(owner(moved), "n1");
 }
 
 TEST_F(SplitAttempt, ItsOwnerExits_TheRepeatWaitsInsteadOfTakingOtherMessages) {
