@@ -244,8 +244,10 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   std::uint64_t bytes = 0;
   const std::uint64_t bytes_max = answer_bytes_max(terms.bytes_max);
   for (std::uint32_t i = 0; i < to_poll; ++i) {
-    // The leases taken so far are already running. A slow disk must not use up their time.
-    if (!messages.empty() && env_.clock.mono() - first_lease > kFillTime) break;
+    // The leases taken so far are already running. A slow disk must not use up their time. But the
+    // repeat of an attempt needs all partitions.
+    if (!messages.empty() && !terms.attempt.repeats && env_.clock.mono() - first_lease > kFillTime)
+      break;
     const std::uint32_t p = (begin + i) % count;
     const Assignment& assignment = topic->assignments[p];
     if (assignment.owner_node != node_id_ || !storage::may_have_records(assignment)) continue;
