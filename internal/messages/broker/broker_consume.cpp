@@ -212,24 +212,19 @@ Task<Result<Broker::Messages>> Broker::poll(const ConsumeRequest& request,
   co_return found;
 }
 
-// All owners are asked again while some of the leases may be on their way to another one.
+// All owners are asked again while one of them fails, because a repeat that finds nothing goes on
+// to take other messages.
 Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& complete) {
   const auto owners_now = [&] {
     return partitions_by_owner(row(request.topic, request.incarnation));
-  };
-  const auto may_be_replaced = [&](const std::string& owner, Errc failure) {
-    const bool is_silent = failure == Errc::owner_down || failure == Errc::unreachable;
-    return failure == Errc::not_owner ||
-           (is_silent && is_alive(owner) && failovers_.is_replicated(request.topic));
   };
   request.attempt.repeats = true;
   request.limits = nullptr;
   const std::uint32_t wanted = request.max;
   Messages most;
-  for (const Deadline until = Deadline::after(env_, kAttemptWait);;) {
+  for (const Deadline limit = Deadline::after(env_, kAttemptWait);;) {
     const PartitionsByOwner owners = owners_now();
     Messages found;
-    bool changes = false;
     complete = !owners.empty();
     for (const auto& entry : owners) {
       const std::string& owner = entry.first;
@@ -242,15 +237,21 @@ Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& comp
         part = co_await consume_at(owner, request);
       }
       complete = complete && part;
-      changes = changes || (!part && may_be_replaced(owner, part.error().code()));
       if (part) std::ranges::move(part.value(), std::back_inserter(found));
       if (found.size() >= wanted) co_return found;
     }
-    // An attempt that holds leases is no new one, so it is worth waiting for any other failure too.
-    changes = changes || (!complete && !found.empty()) || owners != owners_now();
-    if (!changes) co_return found;
+    AttemptOutage& outage = attempt_outages_.of(*view(), request.incarnation);
+    if (owners.empty() || (complete && owners == owners_now())) {
+      outage = {};
+      co_return found;
+    }
+    // Most attempts are new ones, so a lasting failure must not delay each of them.
+    const Nanos now = env_.clock.mono();
+    if (now >= outage.forgotten_at) outage.waits_until = now + kAttemptWait;
+    outage.forgotten_at = now + 2 * kAttemptWait;
+    const Deadline until = Deadline::after(env_, std::max(outage.waits_until - now, Nanos(0)));
     if (found.size() >= most.size()) most = std::move(found);
-    if (!co_await wait_to_retry(until)) co_return most;
+    if (limit.passed(env_) || !co_await wait_to_retry(until)) co_return most;
   }
 }
 

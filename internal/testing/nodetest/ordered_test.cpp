@@ -644,6 +644,20 @@ TEST_F(SplitAttempt, ItsOwnerExits_TheRepeatWaitsInsteadOfTakingOtherMessages) {
   EXPECT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
 }
 
+TEST_F(SplitAttempt, AnOwnerStaysOutOfReach_OnlyTheFirstAttemptWaitsForIt) {
+  for (const int node : {2, 3}) c.machine(node).kill(sim::Machine::Kill::process_exit);
+  c.sim.run_for(20ms);
+  const auto time_of_new_attempt = [&] {
+    ++request.attempt.id;
+    const Nanos began = c.sim.now();
+    (void)c.on(1, c.broker(1).consume(request));
+    return c.sim.now() - began;
+  };
+  const Nanos first = time_of_new_attempt();
+  EXPECT_GE(first, 5s);
+  EXPECT_LT(time_of_new_attempt(), first - 4s);
+}
+
 TEST_F(InOrder, StoredLease_RunsOutAndCountsAsADelivery) {
   begin_with(1, kOrdered);
   put("a1");
