@@ -90,7 +90,8 @@ Task<void> Node::Impl::close_parts() {
   if (moves) co_await moves->stop();
   if (ingress) {
     using Closing = ingress::Ingress::Closing;
-    const bool has_level = metastore && metastore->view()->feature_level >= kTrueCountsFeatureLevel;
+    const bool has_level =
+        metastore && metastore->view()->feature_level >= kPlannedWorkFeatureLevel;
     if (auto closed =
             co_await ingress->close(has_level ? Closing::with_stop_record : Closing::plain);
         !closed) {

@@ -25,7 +25,8 @@
 //      topics, the reasons of nacks, the holders of leases, searches and snoozes
 //  14  the reports of partitions that do not know their counts yet and of the messages that a child
 //      has yet to get from its parent, the stored ends of waits, stragglers, spare turns, discards,
-//      causes that hide the values in an error, and protected topics
+//      causes that hide the values in an error, protected topics, the record of an orderly stop,
+//      the partitions that the repeat of an attempt expects, backups, and quiet padding
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -57,6 +58,7 @@ inline constexpr std::uint64_t kPaddingFeatureLevel = 13;
 inline constexpr std::uint64_t kFairTopicsFeatureLevel = 13;
 inline constexpr std::uint64_t kCausesFeatureLevel = 13;
 inline constexpr std::uint64_t kTrueCountsFeatureLevel = 14;
+inline constexpr std::uint64_t kPlannedWorkFeatureLevel = 14;
 inline constexpr std::uint64_t kStragglersFeatureLevel = 14;
 inline constexpr std::uint64_t kSpareTurnsFeatureLevel = 14;
 inline constexpr std::uint64_t kDiscardFeatureLevel = 14;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/core/model/feature_level.h"
+#include "internal/core/model/restart_window.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/mirror/format.h"
@@ -15,7 +16,6 @@ namespace {
 constexpr Nanos kClaimInterval = std::chrono::milliseconds(250);
 constexpr Nanos kLastClaimsInterval = std::chrono::milliseconds(10);
 constexpr Nanos kClaimDeadline = std::chrono::seconds(1);
-constexpr Nanos kSourceStartMax = std::chrono::seconds(30);
 constexpr Nanos kListRetry = std::chrono::seconds(10);
 // A file that still takes writes is removed only after this long without one, because the first
 // write to a new file costs more syncs.
@@ -194,7 +194,7 @@ bool Service::may_be_starting(const std::string& source) {
   if (source.empty()) return false;
   const Nanos now = env_.clock.mono();
   if (!caught_up_at_ && uses_.metastore.caught_up()) caught_up_at_ = now;
-  return !caught_up_at_ || (now < *caught_up_at_ + kSourceStartMax &&
+  return !caught_up_at_ || (now < *caught_up_at_ + kRestartWindow &&
                             uses_.metastore.view()->members.contains(source));
 }
 

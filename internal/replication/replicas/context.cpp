@@ -6,6 +6,7 @@
 #include "internal/cluster/metastore/rules/replica_rules.h"
 #include "internal/core/model/disks/room_demand.h"
 #include "internal/core/model/feature_level.h"
+#include "internal/core/model/restart_window.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
 #include "internal/replication/replicas/hand_over_rules.h"
@@ -16,8 +17,6 @@ namespace narad::replication {
 namespace {
 
 constexpr Nanos kFirstBarrierDeadline = std::chrono::seconds(5);
-// After a stop of all nodes, the manual lets each start this long after the majority.
-constexpr Nanos kRestartWindow = std::chrono::seconds(30);
 constexpr Nanos kFirstBarrierRetry = std::chrono::milliseconds(100);
 constexpr std::uint64_t kGentleRate = 10'000'000;  // bytes per second, under the gentle throttle
 constexpr Nanos kFailureMemory = std::chrono::seconds(10);
