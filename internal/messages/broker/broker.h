@@ -12,6 +12,7 @@
 #include "internal/cluster/membership/read_index_batcher.h"
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/messages/broker/answer_sizes.h"
+#include "internal/messages/broker/attempt_outages.h"
 #include "internal/messages/broker/consume_core.h"
 #include "internal/messages/broker/drain.h"
 #include "internal/messages/broker/failover_watch.h"
@@ -264,12 +265,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   SpaceGauge space_;
   bool waits_ended_ = false;
   PerTopic<OwnerTurns> turns_;
-  // A failure of some owner that the repeats of attempts have met. The times are monotonic.
-  struct AttemptOutage {
-    Nanos waits_until{0};
-    Nanos forgotten_at{0};
-  };
-  PerTopic<AttemptOutage> attempt_outages_;
+  PerTopic<AttemptOutages> attempt_outages_;
   std::multiset<std::string> overdue_;  // the owners of calls that ask_briefly() has given up on
   Event overdue_ended_{env_};
   // Owners that were slow to fail an unpinned consume. They are skipped until they respond again.

@@ -18,9 +18,6 @@ using namespace std::chrono_literals;
 // An owner that is silent for the first of these times gets the second for its next call.
 constexpr Nanos kFirstAskDeadline = 1500ms, kAskDeadline = 5s;
 constexpr Nanos kSlowFailure = 1s;  // an owner that fails faster than this is not skipped
-// How long the repeat of an attempt waits for a new owner. That is enough for an election and a
-// failover.
-constexpr Nanos kAttemptWait = 5s;
 constexpr Nanos kProbeInterval = 250ms;
 constexpr std::uint64_t kRoundsPerYield = 64;
 
@@ -222,9 +219,10 @@ Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& comp
   request.limits = nullptr;
   const std::uint32_t wanted = request.max;
   Messages most;
-  for (const Deadline limit = Deadline::after(env_, kAttemptWait);;) {
+  for (const Nanos limit = env_.clock.mono() + AttemptOutages::kWait;;) {
     const PartitionsByOwner owners = owners_now();
     Messages found;
+    Nanos until{0};
     complete = !owners.empty();
     for (const auto& entry : owners) {
       const std::string& owner = entry.first;
@@ -236,22 +234,21 @@ Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& comp
       } else if (remote_ != nullptr && answers_soon(owner)) {
         part = co_await consume_at(owner, request);
       }
-      complete = complete && part;
-      if (part) std::ranges::move(part.value(), std::back_inserter(found));
+      AttemptOutages& outages = attempt_outages_.of(*view(), request.incarnation);
+      if (!part) {
+        complete = false;
+        until = std::max(until, outages.failed(owner, env_.clock.mono()));
+        continue;
+      }
+      outages.answered(owner);
+      std::ranges::move(part.value(), std::back_inserter(found));
       if (found.size() >= wanted) co_return found;
     }
-    AttemptOutage& outage = attempt_outages_.of(*view(), request.incarnation);
-    if (owners.empty() || (complete && owners == owners_now())) {
-      outage = {};
-      co_return found;
-    }
-    // Most attempts are new ones, so a lasting failure must not delay each of them.
-    const Nanos now = env_.clock.mono();
-    if (now >= outage.forgotten_at) outage.waits_until = now + kAttemptWait;
-    outage.forgotten_at = now + 2 * kAttemptWait;
-    const Deadline until = Deadline::after(env_, std::max(outage.waits_until - now, Nanos(0)));
+    const bool have_changed = owners != owners_now();
+    if (owners.empty() || (complete && !have_changed)) co_return found;
     if (found.size() >= most.size()) most = std::move(found);
-    if (limit.passed(env_) || !co_await wait_to_retry(until)) co_return most;
+    const Nanos left = (have_changed ? limit : std::min(until, limit)) - env_.clock.mono();
+    if (!co_await wait_to_retry(Deadline::after(env_, std::max(left, Nanos(0))))) co_return most;
   }
 }
 
@@ -393,7 +390,7 @@ Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
                          request.fair == FairTerms::probe() ? nullptr : request.holder};
   if (local_.feature_level() >= kClientsFeatureLevel)
     call.bytes_max = std::min(answer_bytes_max(request.bytes_max), answer_sizes_.limit(owner));
-  if (request.attempt.repeats && local_.feature_level() >= kTrueCountsFeatureLevel)
+  if (request.attempt.repeats && local_.feature_level() >= kPlannedWorkFeatureLevel)
     call.owned = partitions_by_owner(row(request.topic, request.incarnation))[owner];
   const Nanos began = env_.clock.mono();
   const RaftIndex applied = view()->applied;

@@ -644,6 +644,17 @@ TEST_F(SplitAttempt, ItsOwnerExits_TheRepeatWaitsInsteadOfTakingOtherMessages) {
   EXPECT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
 }
 
+TEST_F(SplitAttempt, ItsOwnerExitsSoonAfterAMove_TheRepeatOfAFullBatchWaitsAgain) {
+  request.max = 2;
+  ASSERT_TRUE(
+      c.on(1, c.admin(1).start_move({{topic.name, PartitionId(owned["n2"][1])}, "n1", {}})));
+  for (const Nanos end = c.sim.now() + 8s; c.sim.now() < end; c.sim.run_for(30ms))
+    ASSERT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
+  c.machine(2).kill(sim::Machine::Kill::process_exit);
+  c.sim.run_for(20ms);
+  EXPECT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
+}
+
 TEST_F(SplitAttempt, AnOwnerStaysOutOfReach_OnlyTheFirstAttemptWaitsForIt) {
   for (const int node : {2, 3}) c.machine(node).kill(sim::Machine::Kill::process_exit);
   c.sim.run_for(20ms);
