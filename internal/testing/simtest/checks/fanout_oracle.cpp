@@ -186,6 +186,11 @@ void FanoutOracle::promoted(const LogName& name, Offset hwm) {
   log.live.erase(first, log.live.end());
 }
 
+void FanoutOracle::gap_accepted(const LogName& name, OffsetRange gap) {
+  auto& live = logs_[name].live;
+  live.erase(live.lower_bound(gap.from), live.lower_bound(gap.to));
+}
+
 void FanoutOracle::expired(const LogName& name, Offset oldest) {
   const auto& live = logs_[name].live;
   for (auto at = live.begin(); at != live.end() && at->first < oldest; ++at) {

@@ -44,6 +44,8 @@ class FanoutOracle {
   void opened(const LogName& log, Offset hwm);
   // A force-promote or a reset stranded the records from `hwm` on.
   void promoted(const LogName& log, Offset hwm);
+  // The promoted copy lacks these records too.
+  void gap_accepted(const LogName& log, OffsetRange gap);
   void moved(const LogName& log);
   // Retention removed the owner's records below `oldest`.
   void expired(const LogName& log, Offset oldest);

@@ -107,6 +107,19 @@ void remove_partitions(sim::SimFs& disk) {
   }
 }
 
+// Whether the finding names only offsets whose loss the operator has accepted in that partition.
+bool is_accepted_gap(const fsck::Finding& finding, const Oracle& oracle) {
+  if (finding.code != Code::segment_short || !finding.offsets) return false;
+  const auto names = [&](std::string_view part) { return finding.where.find(part) != part.npos; };
+  return std::ranges::any_of(oracle.accepted_gaps(), [&](const auto& entry) {
+    const TopicPartition& id = entry.first.partition;
+    return entry.second.from.value() <= finding.offsets->from &&
+           finding.offsets->to <= entry.second.to.value() &&
+           (names(cat("/", id.topic, "/", partition_directory_name(id.partition))) ||
+            names(cat("/", transfer::staging_name(id))));
+  });
+}
+
 }  // namespace
 
 FsckCheck::FsckCheck(Oracle& oracle, sim::Reach& reach, Defect defect, sim::Rng random)
@@ -158,7 +171,7 @@ fsck::Report FsckCheck::run(const std::vector<Node>& nodes) const {
 }
 
 bool FsckCheck::is_injected(const fsck::Finding& finding) const {
-  if (expected_.contains(finding.code)) return true;
+  if (expected_.contains(finding.code) || is_accepted_gap(finding, oracle_)) return true;
   // A rollback can restore the log that an earlier owner created before the partition was used.
   if (finding.code == Code::replicas_differ) {
     return expected_.contains(Code::replica_missing) && finding.what.ends_with("different logs");

@@ -266,15 +266,19 @@ void Oracle::rotted(Offset offset, std::string_view payload) {
   incarnations_[{m.topic, m.incarnation}].rotted.insert(offset);
 }
 
-bool Oracle::all_rotted(const LogName& log, Offset from, Offset to) {
-  while (from < to && incarnations_[{log.partition.topic, log.incarnation}].rotted.contains(from)) {
+bool Oracle::may_lack(const LogName& log, Offset from, Offset to) {
+  const std::set<Offset>& rotted = incarnations_[{log.partition.topic, log.incarnation}].rotted;
+  const auto has_from = [&](const auto& gap) {
+    return gap.first == log && gap.second.from <= from && from < gap.second.to;
+  };
+  while (from < to && (rotted.contains(from) || std::ranges::any_of(gaps_, has_from))) {
     from = from.next();
   }
   return from == to;
 }
 
 void Oracle::hole(const LogName& log, Offset from, Offset to) {
-  if (!all_rotted(log, from, to)) violation(cat(name_of(log), " lost offsets ", from, " to ", to));
+  if (!may_lack(log, from, to)) violation(cat(name_of(log), " lost offsets ", from, " to ", to));
 }
 
 void Oracle::topic_deleted(const std::string& topic, Incarnation incarnation) {
@@ -328,7 +332,7 @@ void Oracle::log_read(const LogName& log, Offset oldest, Offset hwm,
   std::set<std::pair<std::uint64_t, Offset>> earlier;  // messages, with the next reset after them
   const std::set<Offset>& resets = resets_[log];
   for (const StoredRecord& record : records) {
-    if (!all_rotted(log, expected, record.offset)) {
+    if (!may_lack(log, expected, record.offset)) {
       violation(cat(name_of(log), " has no record at offset ", expected, " (next is ",
                     record.offset, ")"));
     }
@@ -339,7 +343,7 @@ void Oracle::log_read(const LogName& log, Offset oldest, Offset hwm,
     const bool is_new = earlier.emplace(*id, reset == resets.end() ? hwm : *reset).second;
     if (++held[*id] > 1 && is_new) --held[*id];
   }
-  if (!all_rotted(log, expected, hwm))
+  if (!may_lack(log, expected, hwm))
     violation(cat(name_of(log), " ends at ", expected, ", not at its HWM ", hwm));
   if (auto it = read_.find(log); it != read_.end() && hwm < it->second.second) {
     violation(cat(name_of(log), ": the HWM fell from ", it->second.second, " to ", hwm));

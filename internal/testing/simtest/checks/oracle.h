@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "internal/core/model/messages/message.h"
+#include "internal/core/model/operations/offset_range.h"
 #include "internal/core/model/topics/topic.h"
 #include "pkg/base/text.h"
 
@@ -78,6 +79,10 @@ class Oracle {
   // A force-promote, a reset or a quorum recovery replaced an owner, whose last changes are only in
   // its own copy. The two copies are equal below `hwm`.
   void promoted(const LogName& log, Offset hwm);
+  // The operator has accepted that a promoted copy lacks these offsets below its high watermark.
+  // Their messages must still return with the salvage.
+  void gap_accepted(const LogName& log, OffsetRange gap) { gaps_.emplace(log, gap); }
+  const std::multimap<LogName, OffsetRange>& accepted_gaps() const { return gaps_; }
   // The log was reset, and the object store has its records below `end`. Its marks of origins are
   // lost, so an ingress WAL may store one of those records once more.
   void reset_from_store(const LogName& log, Offset end) { resets_[log].insert(end); }
@@ -206,7 +211,7 @@ class Oracle {
   }
 
   Nanos now() const { return clock_ ? clock_() : Nanos(0); }
-  bool all_rotted(const LogName& log, Offset from, Offset to);
+  bool may_lack(const LogName& log, Offset from, Offset to);
   void check_rivals(const IncarnationState& state);
   bool is_on_lost_disk(const Sent& m, std::uint64_t id) const;
   void check_duplicates(const Sent& m, std::uint64_t id, std::uint64_t times, Reroutes reroutes);
@@ -222,6 +227,7 @@ class Oracle {
   std::map<LogName, std::set<Offset>> fresh_acks_;
   std::map<IncarnationKey, IncarnationState> incarnations_;
   std::map<LogName, Offset> contested_;  // force-promoted logs, with the lowest HWM at a promotion
+  std::multimap<LogName, OffsetRange> gaps_;
   std::map<LogName, std::set<Offset>> resets_;
   bool clocks_unsure_ = false;
   std::set<std::pair<Incarnation, Incarnation>> links_;  // parent and child

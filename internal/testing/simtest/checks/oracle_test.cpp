@@ -54,6 +54,18 @@ TEST_F(OracleOfOneLog, WipedDisk_ExcusesOnlyWhatLayOnIt) {
   EXPECT_EQ(oracle.violations(), std::vector<std::string>{"message 3 of orders is on no disk"});
 }
 
+TEST_F(OracleOfOneLog, AcceptedGap_ExcusesItsOffsetsButNotItsMessages) {
+  const StoredRecord first = accept(0);
+  accept(1);
+  oracle.gap_accepted(log, {Offset(1), Offset(2)});
+  oracle.hole(log, Offset(1), Offset(2));
+  EXPECT_TRUE(oracle.violations().empty());
+  oracle.hole(log, Offset(1), Offset(3));
+  oracle.hole({{"orders", PartitionId(1)}, log.incarnation}, Offset(1), Offset(2));
+  EXPECT_EQ(oracle.violations().size(), 2u);
+  EXPECT_TRUE(read_back({first}).back().ends_with("was accepted and is lost"));
+}
+
 TEST_F(OracleOfOneLog, OffsetBelowThePromotedWatermark_MayNotChange) {
   accept(0);
   accept(1);

@@ -38,32 +38,34 @@ metastore::LinkSpec draw_link(Rng& random, std::string_view child) {
   return link;
 }
 
-// Runs `moves promote` for each move whose source is dead, and accepts the loss.
-Task<void> promote_partial_copies(node::Node& node, sim::Reach& reach) {
-  const metastore::ViewPtr view = node.broker().view();
-  std::vector<TopicPartition> stalled;
-  each_log(view.get(), [&](const LogName& log, const Topic&, const Assignment& a) {
-    if (a.target_node.empty()) return;
-    if (view->members.find(a.owner_node)->status == metastore::MemberStatus::dead) {
-      stalled.push_back(log.partition);
-    }
-  });
-  for (const TopicPartition& id : stalled) {
-    wire::PromoteRequest request{.partition = id};
-    const auto plan = co_await node.admin().promote_move(request);
-    if (!plan || plan.value().outcome != wire::PromoteOutcome::planned) continue;
-    if (plan.value().wait_ms > 0) continue;
-    request = {id, true, "simulation", plan.value().move_id, plan.value().dead_mark, {}};
-    const auto done = co_await node.admin().promote_move(request);
-    if (done && done.value().outcome == wire::PromoteOutcome::promoted) {
-      reach.hit("fan-out: promoted by the operator");
-    }
-  }
-}
-
 }  // namespace
 
 // ---- the operator ------------------------------------------------------------------------------
+
+// Runs `moves promote` for each move whose source is dead, and accepts the loss.
+Task<void> App::promote_partial_copies() {
+  const metastore::ViewPtr view = node_.broker().view();
+  std::vector<LogName> stalled;
+  each_log(view.get(), [&](const LogName& log, const Topic&, const Assignment& a) {
+    if (a.target_node.empty()) return;
+    if (view->members.find(a.owner_node)->status == metastore::MemberStatus::dead) {
+      stalled.push_back(log);
+    }
+  });
+  for (const LogName& log : stalled) {
+    const TopicPartition& id = log.partition;
+    wire::PromoteRequest request{.partition = id};
+    const auto plan = co_await node_.admin().promote_move(request);
+    if (!plan || plan.value().outcome != wire::PromoteOutcome::planned) continue;
+    if (plan.value().wait_ms > 0) continue;
+    world_.accept_gaps(log, plan.value().copy);
+    request = {id, true, "simulation", plan.value().move_id, plan.value().dead_mark, {}};
+    const auto done = co_await node_.admin().promote_move(request);
+    if (done && done.value().outcome == wire::PromoteOutcome::promoted) {
+      world_.reach_.hit("fan-out: promoted by the operator");
+    }
+  }
+}
 
 // Each topic has one operator, who therefore knows which attach its own request made.
 Task<void> App::fanout_operator(std::uint32_t topic) {
@@ -74,7 +76,7 @@ Task<void> App::fanout_operator(std::uint32_t topic) {
     const bool settled = row != nullptr && (is_parent(name) || !row->topic.parent.empty());
     co_await sleep_for(env_, pause(random, settled ? 3s : is_parent(name) ? 100ms : 1'500ms));
     if (world_.phase_ != Phase::faults) break;
-    co_await promote_partial_copies(node_, world_.reach_);
+    co_await promote_partial_copies();
     if (settled) {
       co_await change_fanout_topic(random, row->topic);
     } else {

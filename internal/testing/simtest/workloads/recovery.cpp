@@ -194,6 +194,15 @@ void World::promote_partial_copy(const TopicPartition& id, int source, bool keep
   }
 }
 
+void World::accept_gaps(const LogName& log, const CopyContents& copy) {
+  for (const OffsetRange& gap : copy.missing) {
+    if (gap.from >= copy.end) continue;  // new records get those offsets
+    reach_.hit("promote: a gap inside the copy");
+    oracle_.gap_accepted(log, gap);
+    if (fanout_) fanout_->oracle().gap_accepted(log, gap);
+  }
+}
+
 // Reads the report, and then accepts the loss that it names. Returns whether the source has lost
 // the partition. In a quarter of the runs, the source returns while the command runs.
 bool World::promote(const TopicPartition& id, int source) {
@@ -212,6 +221,7 @@ bool World::promote(const TopicPartition& id, int source) {
     const wire::Promotion& report = plan.value();
     if (report.rule == "no_move" || report.rule == "nothing_staged") return false;
     if (report.outcome != wire::PromoteOutcome::planned || report.wait_ms > 0) continue;
+    accept_gaps({id, assignment_of(id).incarnation}, report.copy);
     crash_during_command();
     if (races) {
       const Nanos delay = std::chrono::milliseconds(operator_random_.below(40));

@@ -156,6 +156,8 @@ class World {
   bool start_slow_move(const TopicPartition& id, int source);
   void promote_partial_copy(const TopicPartition& id, int source, bool keeps_running);
   bool promote(const TopicPartition& id, int source);
+  // Tells the oracles of the gaps inside a copy that the operator is about to promote.
+  void accept_gaps(const LogName& log, const CopyContents& copy);
   void reset_partition(const TopicPartition& id, int owner);
   void reset_lost_owner(const TopicPartition& id, int owner, bool keeps_running);
   void reset_missing_data(const TopicPartition& id, int owner);
@@ -551,6 +553,7 @@ class App {
   Task<void> execute_plan(plans::PlanRequest request, const char* mark);
   Task<void> cancel_plan(RaftIndex plan);
   Task<void> disk_operator();
+  Task<void> promote_partial_copies();
   Task<void> fanout_operator(std::uint32_t topic);
   Task<void> create_or_attach(Rng& random, std::string name);
   Task<void> change_fanout_topic(Rng& random, Topic topic);
