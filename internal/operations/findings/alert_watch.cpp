@@ -251,8 +251,9 @@ const std::vector<AlertRule> kAlertRules = {
      {Severity::warning, "dispatch_behind",
       "Messages went to another partition than their own within the last ten minutes, which "
       "changes their order.",
-      "Find out why the owner took no commits. Replicated topics need no rerouting during a "
-      "restart."}},
+      "Find out why the owner took no commits. That is expected after a stop of all nodes, if one "
+      "of them started late. The restart of a single node reroutes nothing in a replicated "
+      "topic."}},
     {"NaradDiskAlmostFull",
      read_disk_use,
      Test::above,
