@@ -16,6 +16,11 @@ class AttemptOutages {
   static constexpr Nanos kWait = std::chrono::seconds(5);
 
   void answered(const std::string& owner) { outages_.erase(owner); }
+  // Forgets the nodes that own no partition any more. Nobody asks them, so they cannot answer.
+  template <class Owners>
+  void keep_only(const Owners& owners) {
+    std::erase_if(outages_, [&](const auto& entry) { return !owners.contains(entry.first); });
+  }
 
   // Returns the time until which repeats wait for this owner.
   Nanos failed(const std::string& owner, Nanos now) {

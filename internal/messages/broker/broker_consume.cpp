@@ -221,6 +221,7 @@ Task<Broker::Messages> Broker::repeat_attempt(ConsumeRequest request, bool& comp
   Messages most;
   for (const Nanos limit = env_.clock.mono() + AttemptOutages::kWait;;) {
     const PartitionsByOwner owners = owners_now();
+    attempt_outages_.of(*view(), request.incarnation).keep_only(owners);
     Messages found;
     Nanos until{0};
     complete = !owners.empty();
