@@ -26,8 +26,8 @@ Task<void> Failover::run() {
       continue;
     }
     planned_ = std::move(basis);
-    std::vector<PlannedChange> plan =
-        scan_.plan(*consensus_.view(), {planned_.nodes, planned_.drops_absent, planned_.expected});
+    std::vector<PlannedChange> plan = scan_.plan(
+        *consensus_.view(), {planned_.nodes, planned_.drops_absent, planned_.awaits_restarts});
     // Faults that all nodes have at once are recorded one after another, and need no failover.
     awaited_faults = !awaited_faults && std::ranges::count(plan, ChangeReason::owner_disk_faulty,
                                                            &PlannedChange::reason) > 0;
@@ -64,11 +64,22 @@ bool Failover::any_topic_is_replicated() {
   return replicated_topics_ > 0;
 }
 
-Failover::Basis Failover::current_basis(const RaftView& raft) {
+// Every follower has then exchanged its consumer state with the partition's owner.
+bool Failover::all_have_rejoined() const {
+  bool all = true;
+  consensus_.view()->members.for_each([&](const auto& member) {
+    const auto reported = leadership_.drains.find(member->id);
+    const bool has_rejoined = reported != leadership_.drains.end() && !reported->second.rejoining;
+    all = all && (has_rejoined || member->status == metastore::MemberStatus::dead);
+  });
+  return all;
+}
+
+Failover::Basis Failover::current_basis(const RaftView& raft) const {
   const metastore::Versions versions = consensus_.view()->versions;
   Basis basis{{},
               env_.clock.mono() >= next_drop_,
-              {},
+              awaits_restarts_() && !all_have_rejoined(),
               versions.members,
               versions.topics,
               versions.assignments};
@@ -76,9 +87,6 @@ Failover::Basis Failover::current_basis(const RaftView& raft) {
     const Presence least =
         leadership_.rejoining.contains(node) ? Presence::uncertain : Presence::present;
     basis.nodes.emplace(node, std::max(least, presence_of(contact, options_.timing)));
-    if (!awaits_restarts_()) continue;
-    if (contact.responds) responded_.insert(node);
-    if (!responded_.contains(node)) basis.expected.insert(node);
   }
   return basis;
 }

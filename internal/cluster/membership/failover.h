@@ -6,7 +6,6 @@
 // Each change names the version of the assignment that it was derived from. A change that fails is
 // derived again, so nothing has to survive a crash or an election.
 #include <functional>
-#include <set>
 
 #include "internal/cluster/membership/consensus.h"
 #include "internal/cluster/membership/failover_rules.h"
@@ -27,7 +26,7 @@ class Failover {
 
   // Nothing is planned while `in_doubt` says that the members' faults may be out of date.
   void wait_while(std::function<bool()> in_doubt) { in_doubt_ = std::move(in_doubt); }
-  // While `awaited` holds, the nodes that have not responded yet are FailoverInputs::expected.
+  // While `awaited` holds, absent nodes stay in sync until every member has rejoined.
   void await_restarts_while(std::function<bool()> awaited) {
     awaits_restarts_ = std::move(awaited);
   }
@@ -41,7 +40,7 @@ class Failover {
   struct Basis {
     std::map<std::string, Presence> nodes;
     bool drops_absent = false;
-    std::set<std::string> expected;
+    bool awaits_restarts = false;
     RaftIndex members{0};
     RaftIndex topics{0};
     RaftIndex assignments{0};
@@ -49,7 +48,8 @@ class Failover {
   };
   Task<void> run();
   bool any_topic_is_replicated();
-  Basis current_basis(const RaftView& raft);
+  bool all_have_rejoined() const;
+  Basis current_basis(const RaftView& raft) const;
   Task<void> propose(std::vector<PlannedChange> plan);
   void report(const std::vector<PlannedChange>& plan);
 
@@ -59,7 +59,6 @@ class Failover {
   const FailoverOptions options_;
   std::function<bool()> in_doubt_ = [] { return false; };
   std::function<bool()> awaits_restarts_ = [] { return false; };
-  std::set<std::string> responded_;  // while restarts were awaited
   metastore::RowMap<metastore::TopicRow> counted_topics_;
   RaftIndex counted_version_{0};
   std::size_t replicated_topics_ = 0;  // among counted_topics_

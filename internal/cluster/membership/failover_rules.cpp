@@ -72,7 +72,7 @@ class FailoverPlanner {
     return member == nullptr || std::ranges::count(member->disks, replica.disk) == 0;
   }
   bool is_expected(const PartitionReplica& replica) const {
-    return inputs_.expected.contains(replica.node) && !is_lost(replica) &&
+    return inputs_.awaits_restarts && !is_lost(replica) &&
            state_.members.find(replica.node)->status != metastore::MemberStatus::dead;
   }
   // REQUIRES: !is_lost(replica).
@@ -229,7 +229,7 @@ std::string_view describe(ChangeReason reason) {
 }
 
 void FailoverScan::follow(const metastore::State& state, const FailoverInputs& inputs) {
-  Basis basis{inputs.nodes, inputs.drops_absent, inputs.expected, state.versions.members};
+  Basis basis{inputs.nodes, inputs.drops_absent, inputs.awaits_restarts, state.versions.members};
   // Whether a node lags affects only the choice among successors.
   for (auto& [node, presence] : basis.nodes) presence = std::max(presence, Presence::lagging);
   if (basis != basis_) {

@@ -5,7 +5,6 @@
 // Only a member of the in-sync set takes over a partition that has records, and the leader never
 // adds to such a set. A wrong suspicion therefore costs time, but no record.
 #include <map>
-#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -21,9 +20,9 @@ struct FailoverInputs {
   // in-sync sets may be outdated. It counts as uncertain.
   std::map<std::string, Presence> nodes;
   bool drops_absent = true;  // whether absent followers are dropped this time
-  // These nodes stay in the in-sync sets unless they are marked dead. After a stop of all nodes,
-  // one that has yet to start may be the only one with the last leases and acks.
-  std::set<std::string> expected = {};
+  // Absent nodes then stay in the in-sync sets unless they are marked dead. After a stop of all
+  // nodes, one of them may be the only one with the last leases and acks.
+  bool awaits_restarts = false;
   // Limits the estimated size of one plan's changes. Encoded, they stay far below kCommandBytesMax.
   std::size_t bytes_max = 512u << 10;
 };
@@ -65,7 +64,7 @@ class FailoverScan {
   struct Basis {
     std::map<std::string, Presence> nodes;
     bool drops_absent = false;
-    std::set<std::string> expected;
+    bool awaits_restarts = false;
     RaftIndex members{0};
     friend bool operator==(const Basis&, const Basis&) = default;
   };

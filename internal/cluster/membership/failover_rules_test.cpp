@@ -64,11 +64,11 @@ struct WithReplicas : MembersFixture {
 TEST(FailoverRules, ANodeIsExpectedToStart_ItLosesItsPartitionButStaysInSync) {
   WithReplicas c;
   c.seen.nodes["n1"] = Presence::absent;
-  c.seen.expected = {"n1"};
+  c.seen.awaits_restarts = true;
   c.settle();
   EXPECT_NE(c.row("t").owner_node, "n1");
   EXPECT_EQ(c.row("t").in_sync.size(), 3U);
-  c.seen.expected.clear();
+  c.seen.awaits_restarts = false;
   c.settle();
   EXPECT_EQ(c.row("t").in_sync.size(), 2U);
 }

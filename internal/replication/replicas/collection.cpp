@@ -39,8 +39,8 @@ Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence
 
 bool expects_silent_members(const Collection& c) { return c.awaits_restarts && !passes_silent(c); }
 
-bool tolerates_failed_call(const Collection& c, Collection::Time silence) {
-  return !passes_silent(c) && !c.is_hindered && c.epoch_age < silence;
+bool keeps_failing_members(const Collection& c, Collection::Time silence) {
+  return !passes_silent(c) && !c.is_hindered && (c.awaits_restarts || c.epoch_age < silence);
 }
 
 }  // namespace narad::replication

@@ -44,8 +44,8 @@ bool is_complete(const Collection& c, Collection::Time silence);
 Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence);
 // Whether a silent member may be neither passed nor dropped, although min_in_sync would allow it.
 bool expects_silent_members(const Collection& c);
-// Whether a member that has not offered its state stays in the set although a call to it has
-// failed. It has just answered the comparison of logs, and it alone may have the last acks.
-bool tolerates_failed_call(const Collection& c, Collection::Time silence);
+// Whether a member stays in the set although its calls fail. It has just answered the comparison of
+// logs, and it alone may have the last acks.
+bool keeps_failing_members(const Collection& c, Collection::Time silence);
 
 }  // namespace narad::replication

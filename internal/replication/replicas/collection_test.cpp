@@ -21,11 +21,13 @@ TEST(Collection, ARestartedReplica_WaitsForASilentMemberHoweverLong) {
   EXPECT_TRUE(ends({.may_pass = true, .in_epoch = true, .has_working = true}));
 }
 
-TEST(Collection, ARestartedReplica_CallsAMemberAgainEarlyInItsEpoch) {
-  EXPECT_TRUE(tolerates_failed_call({.epoch_age = 1s}, kCollectionSilence));
+TEST(Collection, ARestartedReplica_KeepsAFailingMemberEarlyInItsEpoch) {
+  EXPECT_TRUE(
+      keeps_failing_members({.awaits_restarts = true, .epoch_age = 9s}, kCollectionSilence));
+  EXPECT_TRUE(keeps_failing_members({.epoch_age = 1s}, kCollectionSilence));
   for (const Collection& c : {Collection{.epoch_age = 2s}, Collection{.is_hindered = true},
                               Collection{.knowledge = Knowledge::followed}})
-    EXPECT_FALSE(tolerates_failed_call(c, kCollectionSilence));
+    EXPECT_FALSE(keeps_failing_members(c, kCollectionSilence));
 }
 
 TEST(Collection, AfterAnOrderlyStop_OnlyAnOwnerThatHasSeenItsLogCompletePassesASilentMember) {

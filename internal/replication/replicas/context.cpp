@@ -119,10 +119,10 @@ bool Context::was_silent_recently(const std::string& node) const {
   return found != silent_at_.end() && env.clock.mono() - found->second < 2 * options.silence;
 }
 
-bool Context::can_spare_this_node(const Row& row, const std::string& topic) const {
-  return row && row->used && row->owner_node != node_id &&
-         !metastore::needs_replica_on(*row.view, row.view->topics.find(topic)->topic, *row, node_id,
-                                      {});
+bool Context::can_spare_this_node(const Row& row, const TopicPartition& id) const {
+  return row && row->used && row->owner_node != node_id && has_seen_complete(id) &&
+         !metastore::needs_replica_on(*row.view, row.view->topics.find(id.topic)->topic, *row,
+                                      node_id, {});
 }
 
 void Context::prune() {

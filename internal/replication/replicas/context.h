@@ -159,7 +159,8 @@ class Context {
   // Whether the node has failed to answer ask_in_sync() in the last seconds.
   bool was_silent_recently(const std::string& node) const;
   // Whether the in-sync set of the partition has enough members that work, without this node.
-  bool can_spare_this_node(const Row& row, const std::string& topic) const;
+  // Until this process has seen the log complete, it may alone have the last leases and acks.
+  bool can_spare_this_node(const Row& row, const TopicPartition& id) const;
   // Forgets partitions that no longer need to be remembered.
   void prune();
 

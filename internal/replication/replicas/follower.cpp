@@ -299,8 +299,7 @@ Task<Result<ReplicaState>> Followers::append(std::string caller, AppendCall call
   NARAD_CO_TRY(const auto lock, co_await admit(caller, call.to));
   if (context_.stop == Stop::departed ||
       (context_.stop == Stop::leaving &&
-       context_.can_spare_this_node(context_.row(call.to.id, call.to.incarnation),
-                                    call.to.id.topic)))
+       context_.can_spare_this_node(context_.row(call.to.id, call.to.incarnation), call.to.id)))
     co_return Error(Errc::unavailable, cat("node ", context_.node_id, " is stopping"));
   auto guard = co_await lock->lock();
   if (call.chunk && call.chunk->from == seglog::Position{call.oldest, 0, call.oldest} &&

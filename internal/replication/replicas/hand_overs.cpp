@@ -162,11 +162,11 @@ Task<void> HandOvers::leave_in_sync_sets() {
       if (!topic->topic.replicated()) return;
       for (std::uint32_t p = 0; p < topic->assignments.size(); ++p) {
         const Row row{view, &topic->assignments[p]};
+        const TopicPartition id{topic->topic.name, PartitionId(p)};
         const PartitionReplica* own = row->replica_on(context_.node_id);
-        if (own == nullptr || !row->is_in_sync(*own) ||
-            !context_.can_spare_this_node(row, topic->topic.name))
+        if (own == nullptr || !row->is_in_sync(*own) || !context_.can_spare_this_node(row, id))
           continue;
-        auto change = metastore::unchanged_replicas({topic->topic.name, PartitionId(p)}, *row);
+        auto change = metastore::unchanged_replicas(id, *row);
         std::erase(change.in_sync, *own);
         add_change(entries, std::move(change));
       }
@@ -206,8 +206,14 @@ Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why)
       continue;
     }
     if (order.successors.front().node != context_.node_id) closed.add(order.id);
-    add_change(entries, planned_hand_over(*context_.metastore.view(), order.id,
-                                          order.successors.front(), is_stopping()));
+    const metastore::ViewPtr view = context_.metastore.view();
+    metastore::ReplicaChange change =
+        planned_hand_over(*view, order.id, order.successors.front(), is_stopping());
+    // The successor must be able to collect what only an earlier process of this node has stored.
+    if (const Assignment& row = *view->assignment(order.id.topic, order.id.partition);
+        is_stopping() && row.used && !context_.has_seen_complete(order.id))
+      change.in_sync = row.in_sync;
+    add_change(entries, std::move(change));
   }
   co_await propose_each(context_, std::move(entries));
   closed.clear();

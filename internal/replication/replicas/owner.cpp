@@ -282,7 +282,10 @@ Task<void> Owner::lead() {
       news_.notify_all();
       progress_.notify_all();
     }
-    if (auto members = core_.next_proposal(*row, log_->hwm())) {
+    if (keeps_failing_member(row)) {
+      row = {};
+      (void)co_await decide_.wait_for(kDecisionRetry);
+    } else if (auto members = core_.next_proposal(*row, log_->hwm())) {
       co_await change_in_sync(std::exchange(row, {}), std::move(*members));
       update();
     } else {

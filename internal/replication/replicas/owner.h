@@ -189,8 +189,8 @@ class Owner final : public storage::ReplicaRole,
   void note_answers(const std::vector<MemberAnswer>& others);
   Collection collection_now(const Row& row, Nanos began) const;
   Task<void> collect();
-  // Whether the collection needs this follower too much to drop it after a failed call.
-  bool must_call_again(std::size_t follower) const;
+  // Whether some member fails, and the collection needs it too much to drop it.
+  bool keeps_failing_member(const Row& row) const;
   void begin_serving();
   std::optional<Error> why_consumers_wait() const;
   std::string remedy_for_silence() const;

@@ -97,10 +97,12 @@ Task<void> Owner::collect() {
   }
 }
 
-bool Owner::must_call_again(std::size_t follower) const {
-  const Row row = current();
-  return row && row->is_in_sync(core_.follower(follower).replica) && !core_.has_offered(follower) &&
-         tolerates_failed_call(collection_now(row, led_since_), context_.options.silence);
+bool Owner::keeps_failing_member(const Row& row) const {
+  for (std::size_t i = 0; withholds_ && i < core_.followers(); ++i) {
+    if (core_.follower(i).failing && row->is_in_sync(core_.follower(i).replica))
+      return keeps_failing_members(collection_now(row, led_since_), context_.options.silence);
+  }
+  return false;
 }
 
 void Owner::begin_serving() {

@@ -323,7 +323,7 @@ void OwnerCore::note_consumers(Link& link, const ReplicaState& state) {
 }
 
 void OwnerCore::on_call_failed(std::size_t i) {
-  forget_call(i);
+  current().links[i] = {};
   FollowerProgress& progress = current().in_sync.followers()[i];
   progress.failing = true;
   progress.joining = progress.full = false;

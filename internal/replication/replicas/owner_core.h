@@ -153,8 +153,6 @@ class OwnerCore {
   Result<void> on_answer(std::size_t i, const ReplicaState& state, const Assignment* row,
                          const OwnLog& log);
   void on_call_failed(std::size_t i);
-  // The same, but the follower does not count as failing.
-  void forget_call(std::size_t i) { current().links[i] = {}; }
 
   // ---- The consumer state
 

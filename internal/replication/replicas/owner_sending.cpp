@@ -61,11 +61,7 @@ Task<void> Owner::send_to(std::size_t follower) {
         row && sent.error().has(reasons::kCompleteButFull) &&
         core_.on_complete_but_full(follower, *row, own_log(), context_.env.clock.mono()))
       activity_.notify_all();
-    if (must_call_again(follower)) {
-      core_.forget_call(follower);
-    } else {
-      core_.on_call_failed(follower);
-    }
+    core_.on_call_failed(follower);
     update();
     co_await sleep_for(context_.env, retry);
     retry = std::min(2 * retry, kSendRetryMax);

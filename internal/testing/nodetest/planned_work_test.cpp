@@ -513,6 +513,71 @@ TEST_F(LateStart, TheFollowersStopWithoutALeader_TheyWaitForTheLastOwner) {
   expect_only(running);
 }
 
+TEST_F(LateStart, TheLastOwnerStopsAgainWhileANodeIsMissing_TheLeaderKeepsItInSync) {
+  const std::vector<api::LeasedMessage> running = stop_without_leader();
+  for (const int node : {1, 2}) c.machine(node).boot();
+  c.sim.run_for(5s);
+  stop_in_order(2);
+  c.machine(3).boot();
+  c.sim.run_for(15s);
+  EXPECT_FALSE(consume_once(c, 1, parent));
+  boot({2});
+  expect_only(running);
+}
+
+TEST_F(LateStart, TheLastOwnerStopsAsSoonAsItIsReady_ItStaysInSyncAsAFollower) {
+  const std::vector<api::LeasedMessage> running = stop_without_leader();
+  for (const int node : {1, 3}) c.machine(node).boot();
+  c.sim.run_for(5s);
+  ASSERT_NE(owner_of(c, parent), 2);
+  // The owner's slow marker keeps it from collecting before node 2 has stopped.
+  sim::SimFs& disk = c.machine(owner_of(c, parent)).disk();
+  disk.set_watch([&disk](sim::FsCall, const std::string& path) {
+    disk.faults.sync_latency = path.starts_with("/data/topics/") ? 1s : 0s;
+  });
+  c.machine(2).boot();
+  ASSERT_TRUE(c.sim.run_until([&] { return c.ready(2); }, 1min));
+  c.sim.run_for(100ms);
+  stop_in_order(2);
+  c.sim.run_for(10s);
+  disk.set_watch({});
+  disk.faults.sync_latency = 0s;
+  boot({2});
+  expect_only(running);
+}
+
+TEST_F(LateStart, TheLastOwnerStopsAsSoonAsItIsReady_ItStaysInSyncAfterItsHandOver) {
+  const std::vector<api::LeasedMessage> running = stop_without_leader();
+  for (const int node : {1, 2, 3}) c.machine(node).boot();
+  ASSERT_TRUE(c.sim.run_until([&] { return c.ready(1) && c.ready(2) && c.ready(3); }, 1min));
+  c.sim.run_for(100ms);
+  ASSERT_EQ(owner_of(c, parent), 2);
+  stop_in_order(2);
+  c.sim.run_for(10s);
+  boot({2});
+  expect_only(running);
+}
+
+TEST_F(LateStart, TheLastOwnerFallsSilentAfterTheComparison_TheOwnerKeepsItInSync) {
+  const std::vector<api::LeasedMessage> running = stop_without_leader();
+  for (const int node : {1, 3}) c.machine(node).boot();
+  c.sim.run_for(5s);
+  bool is_marking = false;
+  sim::SimFs& disk = c.machine(owner_of(c, parent)).disk();
+  disk.set_watch([&](sim::FsCall call, const std::string& path) {
+    is_marking |= call == sim::FsCall::pwrite && path.starts_with("/data/topics/orders/");
+  });
+  c.machine(2).boot();
+  ASSERT_TRUE(c.sim.run_until([&] { return is_marking; }, 1min));
+  disk.set_watch({});
+  cut_off(2);
+  c.sim.run_for(10s);
+  EXPECT_FALSE(consume_once(c, 1, parent));
+  c.net.heal();
+  c.sim.run_for(10s);
+  expect_only(running);
+}
+
 TEST_F(LateStart, TheFollowersStopWithoutALeader_TheyGoOnIfTheLastOwnerStaysDown) {
   stop_without_leader();
   boot_without_node_2();
