@@ -52,6 +52,7 @@ enum Cause : std::uint16_t {
   kStopOfOldCluster = 1U << 9U,  // of all nodes, below the present feature level
   kDiskErrors = 1U << 10U,
   kLoneWrongClock = 1U << 11U,  // of a single node
+  kStopWhileCutOff = 1U << 12U,
 };
 inline constexpr unsigned kNodeFailure =
     kCrash | kPowerCut | kSilence | kFullDisk | kStalledDisk | kDiskErrors;

@@ -223,14 +223,50 @@ Task<void> Operator::restart_all() {
   constexpr Task<void> (Operator::* kStarts[])() = {
       &Operator::restart_once_safe, &Operator::start_one_late, &Operator::stop_all_again};
   const std::uint64_t start = sim::Rng(random_).below(2 * std::size(kStarts));
+  const bool has_odd_start = start < std::size(kStarts) && nodes.size() > 1 && !action_.empty();
   begin(is_old ? kStopOfOldCluster : kOrderlyStop, {nodes.begin(), nodes.end()});
-  co_await stop(nodes);
-  if (start < std::size(kStarts) && nodes.size() > 1 && !action_.empty()) {
+  if (has_odd_start && has_failures() && random_.below(5) < 3) {
+    co_await stop_without_leader();
+  } else {
+    co_await stop(nodes);
+  }
+  if (has_odd_start) {
     co_await (this->*kStarts[start])();
   } else {
     for (const int node : nodes) cluster_.start(node, 1ms * random_.below(4'000));
   }
   co_await await_ready(nodes);
+}
+
+bool Operator::has_failures() const {
+  return std::ranges::any_of(cluster_.plan.faults, [](const sim::Fault& line) {
+    const auto action = std::ranges::find(actions(), line.kind, &Action::name);
+    return action != actions().end() && !action->is_planned;
+  });
+}
+
+// No node can leave the in-sync sets, and the last one then serves alone. In a cluster of six nodes
+// or more, planned work alone can do that.
+Task<void> Operator::stop_without_leader() {
+  const std::vector<int> nodes = cluster_.joined();
+  // Nobody can replace the last node, so it has no excuse for losing anything.
+  std::set<int> others(nodes.begin(), nodes.end());
+  others.erase(node_);
+  const std::size_t silence = cluster_.begin_incident(kSilence, others),
+                    stops = cluster_.begin_incident(kStopWhileCutOff, others);
+  for (const int from : nodes) {
+    for (const int to : nodes) {
+      if (from != to) cluster_.net.block(from, to);
+    }
+  }
+  co_await client_.wait(4s);
+  for (const int node : others) cluster_.stop(node);
+  co_await await_stops();
+  cluster_.net.heal();
+  for (const std::size_t incident : {silence, stops}) cluster_.end_incident(incident);
+  co_await client_.wait(1ms * random_.range(3'000, 8'000));
+  cluster_.stop(last_stopped_ = node_);
+  co_await await_stops();
 }
 
 // The node that has stopped last starts when the others have failed over its partitions.
@@ -242,11 +278,25 @@ Task<void> Operator::start_one_late() {
   cluster_.start(last_stopped_);
 }
 
-// All nodes stop while the new owners collect from the node that has started last.
+// All nodes stop while the new owners collect from the node that has started last, or while some
+// node has yet to start. The node that had stopped last may now be the first.
 Task<void> Operator::stop_all_again() {
-  co_await start_one_late();
-  co_await client_.wait(1ms * random_.range(1, 1'500));
-  for (const int node : cluster_.joined()) cluster_.stop(node);
+  const std::vector<int> nodes = cluster_.joined();
+  const int missing = nodes[random_.below(nodes.size())];
+  if (missing != last_stopped_ && random_.below(2) == 0) {
+    for (const int node : nodes) {
+      if (node != missing) cluster_.start(node, 1ms * random_.below(1'000));
+    }
+    co_await client_.wait(1ms * random_.range(1'000, 6'000));
+  } else {
+    co_await start_one_late();
+    co_await client_.wait(1ms * random_.range(1, 1'500));
+  }
+  cluster_.stop(last_stopped_);
+  if (random_.below(3) != 0) co_await client_.wait(1ms * random_.below(4'000));
+  for (const int node : nodes) {
+    if (!cluster_.is_stopping(node)) cluster_.stop(node);
+  }
   co_await await_stops();
   co_await start_one_late();
 }

@@ -51,6 +51,8 @@ class Operator {
   Task<void> crash(std::vector<int> nodes, sim::Machine::Kill how);
   Task<void> await_stops();
   // These start the nodes after a stop of all.
+  bool has_failures() const;
+  Task<void> stop_without_leader();
   Task<void> start_one_late();
   Task<void> stop_all_again();
   Task<void> restart_once_safe();
