@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "internal/offline/quorum_recovery/quorum.h"
+#include "internal/testing/simtest/checks/fanout_watch.h"
 #include "internal/testing/simtest/faults/disks.h"
 #include "internal/testing/simtest/world/parts.h"
 #include "pkg/base/assert.h"
