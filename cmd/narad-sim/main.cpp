@@ -258,11 +258,17 @@ int in_workers(unsigned workers, const std::function<Work(unsigned)>& work,
   return worst;
 }
 
-// The parent cannot tell which seed a worker was running when an assertion failed.
-void name_seed_on_abort(std::uint64_t seed) {
+// The parent cannot tell which seed a worker was running when it crashed.
+void name_seed_on_crash(std::uint64_t seed) {
   static std::string line;
-  line = cat("seed ", seed, ": the simulator has aborted\n");
-  (void)std::signal(SIGABRT, [](int) { (void)!::write(STDOUT_FILENO, line.data(), line.size()); });
+  line = cat("seed ", seed, ": the simulator has crashed\n");
+  for (const int fatal : {SIGABRT, SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP}) {
+    (void)std::signal(fatal, [](int number) {
+      (void)!::write(STDOUT_FILENO, line.data(), line.size());
+      (void)std::signal(number, SIG_DFL);
+      (void)std::raise(number);
+    });
+  }
 }
 
 unsigned processors() { return std::max(1u, std::thread::hardware_concurrency()); }
@@ -281,7 +287,7 @@ int run_shared(const Arguments& a,
     int status = 0;
     for (std::uint64_t i = w; const auto seed = seed_at(i); i += workers) {
       options.first_seed = *seed;
-      name_seed_on_abort(*seed);
+      name_seed_on_crash(*seed);
       const sim::Report report = sim::run_seeds(plans_of(a), scenario_of(a), options);
       add_summary(sum, summary(report));
       if (!report.failures.empty()) {

@@ -15,6 +15,7 @@ Task<void> Family::run_dashboard() {
     if (cluster_.healthy_since() < now() - 1s || top_ == nullptr || top().open().size() > 50)
       continue;
     const Reply page = co_await dashboard.once({"GET", path(top()) + "/messages?limit=100"});
+    if (top_ == nullptr) continue;  // the family is recreating its topics
     if (page.status != 200 || !page.body["unavailable_partitions"].items().empty() ||
         !page.body["next_page_token"].text().empty())
       continue;
