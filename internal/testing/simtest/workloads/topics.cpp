@@ -177,7 +177,9 @@ Task<void> Family::relink(Queue&) {
                               ? Request{"POST", path(top()) + "/children", to_json(link)}
                               : Request{"DELETE", cat(path(top()), "/children/", child_->name())};
   const Reply reply = co_await client_.insist(request);
-  if (reply.status >= 300 && !reply.unsure) co_return;
+  // The same retention has also refused any earlier attempt whose outcome is unknown.
+  const bool is_too_short = reply.text.find("is too short for") != std::string::npos;
+  if (reply.status >= 300 && (!reply.unsure || is_too_short)) co_return;
   for (Patience patience(cluster_, kDeliveryTime);;) {
     const Reply children = co_await client_.insist({"GET", path(top()) + "/children"});
     reported_[child_] = (co_await client_.insist({"GET", path(*child_)})).body;
