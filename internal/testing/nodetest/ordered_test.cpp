@@ -644,13 +644,16 @@ TEST_F(SplitAttempt, ItsOwnerExits_TheRepeatWaitsInsteadOfTakingOtherMessages) {
   EXPECT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
 }
 
-TEST_F(SplitAttempt, ItsOwnerExitsSoonAfterAMove_TheRepeatOfAFullBatchWaitsAgain) {
+TEST_F(SplitAttempt, TwoOwnersExitInTurn_TheRepeatOfAFullBatchWaitsForBoth) {
   request.max = 2;
-  ASSERT_TRUE(
-      c.on(1, c.admin(1).start_move({{topic.name, PartitionId(owned["n2"][1])}, "n1", {}})));
-  for (const Nanos end = c.sim.now() + 8s; c.sim.now() < end; c.sim.run_for(30ms))
-    ASSERT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
+  const Nanos began = c.sim.now();
   c.machine(2).kill(sim::Machine::Kill::process_exit);
+  c.sim.run_for(20ms);
+  ASSERT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
+  c.machine(2).boot();
+  c.sim.run_for(began + 9s - c.sim.now());
+  ASSERT_TRUE(owner(owned["n2"][0]) == "n3" || owner(owned["n2"][1]) == "n3");
+  c.machine(3).kill(sim::Machine::Kill::process_exit);
   c.sim.run_for(20ms);
   EXPECT_THAT(repeat(), ::testing::UnorderedElementsAre("p0", "p1"));
 }
