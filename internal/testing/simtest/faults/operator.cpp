@@ -245,8 +245,7 @@ bool Operator::has_failures() const {
   });
 }
 
-// No node can leave the in-sync sets, and the last one then serves alone. In a cluster of six nodes
-// or more, planned work alone can do that.
+// No node can leave the in-sync sets, and the last one then serves alone.
 Task<void> Operator::stop_without_leader() {
   const std::vector<int> nodes = cluster_.joined();
   // Nobody can replace the last node, so it has no excuse for losing anything.

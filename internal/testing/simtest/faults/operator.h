@@ -50,9 +50,10 @@ class Operator {
   Task<void> await_in_sync();
   Task<void> crash(std::vector<int> nodes, sim::Machine::Kill how);
   Task<void> await_stops();
-  // These start the nodes after a stop of all.
+  // Whether the plan has any action besides planned work.
   bool has_failures() const;
   Task<void> stop_without_leader();
+  // These start the nodes after a stop of all.
   Task<void> start_one_late();
   Task<void> stop_all_again();
   Task<void> restart_once_safe();
