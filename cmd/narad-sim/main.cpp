@@ -253,6 +253,13 @@ int in_workers(unsigned workers, const std::function<Work(unsigned)>& work,
     int status = 0;
     ::waitpid(child, &status, 0);
     worst = std::max(worst, WIFEXITED(status) ? WEXITSTATUS(status) : 1);
+    if (!WIFEXITED(status)) {
+      std::printf("a worker was killed by signal %d; its earlier seeds are not counted\n",
+                  WTERMSIG(status));
+      sim::Report crash;
+      crash.failed_elsewhere = 1;
+      text = summary(crash);
+    }
     summaries.push_back(std::move(text));
   }
   return worst;
