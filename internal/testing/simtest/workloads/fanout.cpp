@@ -45,20 +45,19 @@ metastore::LinkSpec draw_link(Rng& random, std::string_view child) {
 // Runs `moves promote` for each move whose source is dead, and accepts the loss.
 Task<void> App::promote_partial_copies() {
   const metastore::ViewPtr view = node_.broker().view();
-  std::vector<LogName> stalled;
+  std::vector<TopicPartition> stalled;
   each_log(view.get(), [&](const LogName& log, const Topic&, const Assignment& a) {
     if (a.target_node.empty()) return;
     if (view->members.find(a.owner_node)->status == metastore::MemberStatus::dead) {
-      stalled.push_back(log);
+      stalled.push_back(log.partition);
     }
   });
-  for (const LogName& log : stalled) {
-    const TopicPartition& id = log.partition;
+  for (const TopicPartition& id : stalled) {
     wire::PromoteRequest request{.partition = id};
     const auto plan = co_await node_.admin().promote_move(request);
     if (!plan || plan.value().outcome != wire::PromoteOutcome::planned) continue;
     if (plan.value().wait_ms > 0) continue;
-    world_.accept_gaps(log, plan.value().copy);
+    world_.accepted_copies_[plan.value().move_id] = plan.value().copy;
     request = {id, true, "simulation", plan.value().move_id, plan.value().dead_mark, {}};
     const auto done = co_await node_.admin().promote_move(request);
     if (done && done.value().outcome == wire::PromoteOutcome::promoted) {

@@ -174,6 +174,7 @@ void World::note_promotions(const metastore::State& before, const metastore::Sta
     } else if (move->outcome != metastore::MoveOutcome::reset) {
       return;
     }
+    if (move->outcome == metastore::MoveOutcome::promoted) note_accepted_gaps(log, move->move_id);
     oracle_.promoted(log, hwm);
     if (fanout_) fanout_->oracle().promoted(log, hwm);
   });

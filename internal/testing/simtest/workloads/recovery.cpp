@@ -195,7 +195,10 @@ void World::promote_partial_copy(const TopicPartition& id, int source, bool keep
   }
 }
 
-void World::accept_gaps(const LogName& log, const CopyContents& copy) {
+void World::note_accepted_gaps(const LogName& log, RaftIndex move_id) {
+  const auto accepted = accepted_copies_.find(move_id);
+  if (accepted == accepted_copies_.end()) return;
+  const CopyContents& copy = accepted->second;
   for (const OffsetRange& gap : copy.missing) {
     if (gap.from >= copy.end) continue;  // new records get those offsets
     reach_.hit("promote: a gap inside the copy");
@@ -222,7 +225,7 @@ bool World::promote(const TopicPartition& id, int source) {
     const wire::Promotion& report = plan.value();
     if (report.rule == "no_move" || report.rule == "nothing_staged") return false;
     if (report.outcome != wire::PromoteOutcome::planned || report.wait_ms > 0) continue;
-    accept_gaps({id, assignment_of(id).incarnation}, report.copy);
+    accepted_copies_[report.move_id] = report.copy;
     crash_during_command();
     if (races) {
       const Nanos delay = std::chrono::milliseconds(operator_random_.below(40));

@@ -156,8 +156,8 @@ class World {
   bool start_slow_move(const TopicPartition& id, int source);
   void promote_partial_copy(const TopicPartition& id, int source, bool keeps_running);
   bool promote(const TopicPartition& id, int source);
-  // Tells the oracles of the gaps inside a copy that the operator is about to promote.
-  void accept_gaps(const LogName& log, const CopyContents& copy);
+  // After a promotion, tells the oracles of the gaps that the operator had accepted for that move.
+  void note_accepted_gaps(const LogName& log, RaftIndex move_id);
   void reset_partition(const TopicPartition& id, int owner);
   void reset_lost_owner(const TopicPartition& id, int owner, bool keeps_running);
   void reset_missing_data(const TopicPartition& id, int owner);
@@ -416,6 +416,7 @@ class World {
   std::map<std::string, Nanos> died_at_;  // members that count as dead, since when
   // Moves whose freeze the old cluster had ended, and a quorum recovery has brought back.
   std::set<RaftIndex> revived_freezes_;
+  std::map<RaftIndex, CopyContents> accepted_copies_;  // by move, as reported to the operator
   struct Written {
     Nanos at{0};
     Nanos clock_error{0};  // at the time of the write
