@@ -1,10 +1,36 @@
 // Arbitrary bytes as a progress value, and as a script that damages a partition copy, its objects,
 // a WAL and a mirror.
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 
 #include "internal/offline/salvage/outbox.h"
 #include "internal/offline/salvage/store_for_test.h"
+
+namespace narad::salvage::testing {
+namespace {
+
+// Asserts that a reader that resumes in the middle of a copy returns the same records from there
+// on, and that it reports the offsets that only the copy's source had.
+void check_resumed_reader(FileSystem& fs) {
+  const auto source = describe_source(fs, kCopy);
+  if (!source || !source.value().copy) return;
+  Copy copy = *source.value().copy;
+  const Offset source_hwm(copy.end.value() + 1000);
+  copy.source_hwm = source_hwm;
+  CopyReadOptions options;
+  options.from.index = 32;
+  Read whole(read_copy(fs, copy));
+  const Read resumed(read_copy(fs, copy, options));
+  std::erase_if(whole.records, [&](const Record& r) { return r.position < options.from; });
+  NARAD_ASSERT(
+      std::ranges::equal(whole.records, resumed.records, {}, &Record::position, &Record::position));
+  NARAD_ASSERT(std::ranges::any_of(
+      resumed.gaps, [&](const Gap& gap) { return gap.numbers.to >= source_hwm.value(); }));
+}
+
+}  // namespace
+}  // namespace narad::salvage::testing
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   using namespace narad;
@@ -20,5 +46,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   salvage::testing::damage(*fs, input.substr(0, 200), {kCopy, kWal});
   salvage::testing::damage(*fs, input.substr(0, 200), {salvage::testing::kDownloads});
   salvage::testing::check_readers(*fs);
+  // A clone has the damage, but none of the failing calls, which would make two readers differ.
+  salvage::testing::check_resumed_reader(*fs->clone());
   return 0;
 }
