@@ -71,6 +71,7 @@ struct DefectInfo {
   // Set for a defect that tests one check: a part of its violation.
   std::string_view violation = {};
   std::string_view scenario = "recovery";  // in which that check runs
+  std::uint64_t first_seed = 1;  // where the search starts, if earlier seeds are slow and miss it
 };
 const std::vector<DefectInfo>& all_defects();
 // Returns whether fsck runs. It does not with a planted bug that the oracle itself must find.
