@@ -160,6 +160,18 @@ void World::note_deaths(const metastore::State& state) {
   });
 }
 
+void World::note_accepted_gaps(const LogName& log, RaftIndex move_id) {
+  const auto accepted = accepted_copies_.find(move_id);
+  if (accepted == accepted_copies_.end()) return;
+  const CopyContents& copy = accepted->second;
+  for (const OffsetRange& gap : copy.missing) {
+    if (gap.from >= copy.end) continue;  // new records get those offsets
+    reach_.hit("promote: a gap inside the copy");
+    oracle_.gap_accepted(log, gap);
+    if (fanout_) fanout_->oracle().gap_accepted(log, gap);
+  }
+}
+
 // From the history: the partition may have moved on since the last look.
 void World::note_promotions(const metastore::State& before, const metastore::State& now) {
   before.moves.diff(now.moves, [&](const auto*, const metastore::MoveRecord* move) {

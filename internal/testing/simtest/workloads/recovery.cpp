@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "internal/offline/quorum_recovery/quorum.h"
-#include "internal/testing/simtest/checks/fanout_watch.h"
 #include "internal/testing/simtest/faults/disks.h"
 #include "internal/testing/simtest/world/parts.h"
 #include "pkg/base/assert.h"
@@ -192,18 +191,6 @@ void World::promote_partial_copy(const TopicPartition& id, int source, bool keep
       return app.node().admin().abort_move({id, {}}, cat(metastore::kAbortedBy, "an operator"));
     });
     sim_.run_for(kAttemptEvery);
-  }
-}
-
-void World::note_accepted_gaps(const LogName& log, RaftIndex move_id) {
-  const auto accepted = accepted_copies_.find(move_id);
-  if (accepted == accepted_copies_.end()) return;
-  const CopyContents& copy = accepted->second;
-  for (const OffsetRange& gap : copy.missing) {
-    if (gap.from >= copy.end) continue;  // new records get those offsets
-    reach_.hit("promote: a gap inside the copy");
-    oracle_.gap_accepted(log, gap);
-    if (fanout_) fanout_->oracle().gap_accepted(log, gap);
   }
 }
 

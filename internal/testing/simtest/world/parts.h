@@ -156,8 +156,6 @@ class World {
   bool start_slow_move(const TopicPartition& id, int source);
   void promote_partial_copy(const TopicPartition& id, int source, bool keeps_running);
   bool promote(const TopicPartition& id, int source);
-  // After a promotion, tells the oracles of the gaps that the operator had accepted for that move.
-  void note_accepted_gaps(const LogName& log, RaftIndex move_id);
   void reset_partition(const TopicPartition& id, int owner);
   void reset_lost_owner(const TopicPartition& id, int owner, bool keeps_running);
   void reset_missing_data(const TopicPartition& id, int owner);
@@ -331,6 +329,8 @@ class World {
     return knobs_.reroutes || deaths_ ? Oracle::Reroutes::possible : Oracle::Reroutes::none;
   }
   void note_deaths(const metastore::State& state);
+  // After a promotion, tells the oracles of the gaps that the operator had accepted for that move.
+  void note_accepted_gaps(const LogName& log, RaftIndex move_id);
   void note_promotions(const metastore::State& before, const metastore::State& now);
   void check_promotion_delay(const Ownership::Change& change);
   void changed_hands(const Ownership::Change& change);
