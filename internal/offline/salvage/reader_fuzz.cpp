@@ -10,21 +10,26 @@
 namespace narad::salvage::testing {
 namespace {
 
+constexpr std::uint64_t kResumeIndex = 32;  // an offset in the copy's second segment
+constexpr std::uint64_t kOffsetsOnlyAtSource = 1000;
+
 // Asserts that a reader that resumes in the middle of a copy returns the same records from there
 // on, and that it reports the offsets that only the copy's source had.
 void check_resumed_reader(FileSystem& fs) {
   const auto source = describe_source(fs, kCopy);
   if (!source || !source.value().copy) return;
   Copy copy = *source.value().copy;
-  const Offset source_hwm(copy.end.value() + 1000);
+  const Offset source_hwm(copy.end.value() + kOffsetsOnlyAtSource);
   copy.source_hwm = source_hwm;
   CopyReadOptions options;
-  options.from.index = 32;
+  options.from.index = kResumeIndex;
   Read whole(read_copy(fs, copy));
   const Read resumed(read_copy(fs, copy, options));
   std::erase_if(whole.records, [&](const Record& r) { return r.position < options.from; });
-  NARAD_ASSERT(
-      std::ranges::equal(whole.records, resumed.records, {}, &Record::position, &Record::position));
+  const auto same = [](const Record& a, const Record& b) {
+    return a.position == b.position && a.key == b.key && a.payload == b.payload;
+  };
+  NARAD_ASSERT(std::ranges::equal(whole.records, resumed.records, same));
   NARAD_ASSERT(std::ranges::any_of(
       resumed.gaps, [&](const Gap& gap) { return gap.numbers.to >= source_hwm.value(); }));
 }

@@ -6,8 +6,12 @@
 #include <filesystem>
 #include <fstream>
 #include <iterator>
+#include <ostream>
 
 namespace narad::simtest {
+
+void PrintTo(const DefectInfo& info, std::ostream* out) { *out << info.name; }
+
 namespace {
 
 TEST(World, WithoutFaults_EverythingArrivesOnce) {
