@@ -574,7 +574,8 @@ Task<void> Node::Impl::start_upkeep() {
   upkeep = std::make_unique<storage::DiskUpkeep>(env, std::move(parts));
   stalls = std::make_unique<storage::StallWatch>(
       env, *partitions, *metastore, [this] { upkeep->report_faults(); },
-      std::bind_front(&monitor::NodeMetrics::slow_disk, &publisher));
+      std::bind_front(&monitor::NodeMetrics::slow_disk, &publisher),
+      [this] { return !metastore->raft_status().has_stored_term; });
   if (plane) plane->membership().failover().wait_while([this] { return stalls->has_just_ended(); });
   return upkeep->start();
 }

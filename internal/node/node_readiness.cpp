@@ -18,8 +18,9 @@ std::string Node::Impl::why_not_for_consumers() const {
   if (std::string why = why_out_of_service(); !why.empty() || !broker || !plane) return why;
   // The entries that it cannot store may give its partitions to other nodes.
   const auto& heartbeat = plane->membership().heartbeats().last();
-  if (heartbeat && heartbeat->index > metastore->view()->applied &&
-      !metastore->raft_status().trouble.empty() && stalls && stalls->others_can_serve())
+  const bool misses_entries = heartbeat && heartbeat->index > metastore->view()->applied &&
+                              !metastore->raft_status().trouble.empty();
+  if (stalls && (misses_entries || stalls->is_unheard()) && stalls->others_can_serve())
     return cat("node ", node_id(), " cannot store the cluster's metadata");
   return {};
 }

@@ -194,7 +194,7 @@ void Core::send(Message m) {
     case MessageKind::heartbeat_reply:
     case MessageKind::read_request:
     case MessageKind::read_reply:
-      at_once = persisted_term_ == term_;
+      at_once = has_stored_term();
       break;
     case MessageKind::pre_vote:
     case MessageKind::pre_vote_reply:

@@ -132,6 +132,8 @@ class Core {
   ReplicaId self() const { return options_.self; }
   Role role() const { return role_; }
   Term term() const { return term_; }
+  // Until it has, the replica does not even answer heartbeats.
+  bool has_stored_term() const { return persisted_term_ == term_; }
   ReplicaId vote() const { return vote_; }
   ReplicaId leader() const { return leader_; }
   Index commit_index() const { return commit_; }

@@ -889,6 +889,7 @@ Status RaftNode::status() const {
   s.role = core.role();
   s.standing = core.soft_state().standing;
   s.term = core.term();
+  s.has_stored_term = core.has_stored_term();
   s.leader = core.leader();
   s.leader_node = leader_node();
   s.is_leader = is_leader();

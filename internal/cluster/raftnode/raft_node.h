@@ -67,8 +67,9 @@ struct Status {
   raft::Role role = raft::Role::follower;
   raft::Standing standing = raft::Standing::unknown;
   raft::Term term;
-  raft::ReplicaId leader;   // 0: none known
-  std::string leader_node;  // empty: none known
+  bool has_stored_term = true;  // if not, the leader hears nothing from this replica
+  raft::ReplicaId leader;       // 0: none known
+  std::string leader_node;      // empty: none known
   bool is_leader = false;
   bool leads_own_term = false;  // and has committed an entry of its term
   raft::Index commit;

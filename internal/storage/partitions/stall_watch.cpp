@@ -19,6 +19,10 @@ constexpr Nanos kStallTick = std::chrono::milliseconds(500);
 constexpr Nanos kCatchUpTimeMax = std::chrono::seconds(30);
 constexpr Nanos kVolumeSearchInterval = std::chrono::seconds(30);
 
+Task<void> wait_for_current_view(Env& env, metastore::Proposer& metastore) {
+  return metastore::catch_up(env, metastore, {kCatchUpTimeMax, kCatchUpTimeMax, kStallTick});
+}
+
 // Makes a write that needs no space and leaves no file. Returns the directory's volume. An error
 // is a response too; DiskHealth finds the disks that return errors.
 std::optional<std::uint64_t> touch_directory(FileSystem& fs, const std::string& path,
@@ -62,12 +66,14 @@ std::vector<std::string> new_volumes_in(FileSystem& fs, const std::string& topic
 }  // namespace
 
 StallWatch::StallWatch(Env& env, Partitions& partitions, metastore::Proposer& metastore,
-                       std::function<void()> on_change, OnTimed on_timed)
+                       std::function<void()> on_change, OnTimed on_timed,
+                       std::function<bool()> awaits_term)
     : env_(env),
       partitions_(partitions),
       metastore_(metastore),
       on_change_(std::move(on_change)),
       on_timed_(std::move(on_timed)),
+      awaits_term_(std::move(awaits_term)),
       tasks_(env) {
   add_new_directories();
   wal_ = directories_.size();
@@ -151,6 +157,10 @@ Task<void> StallWatch::run() {
     }
     for (const std::size_t due : detector_.tick()) tasks_.spawn("stall probe", probe(due));
     detector_.check_invariants();
+    // Two ticks take less than the leader's default patience.
+    const bool awaited_term = std::exchange(awaited_term_, awaits_term_());
+    if (awaited_term && awaited_term_ && !std::exchange(unheard_, true))
+      tasks_.spawn("stall watch: unheard", wait_until_heard());
     publish();
   }
 }
@@ -187,10 +197,15 @@ void StallWatch::publish() {
 
 // The stall has kept the node from learning which partitions it has lost.
 Task<void> StallWatch::catch_up() {
-  metastore::CatchUp how{kCatchUpTimeMax, kCatchUpTimeMax, kStallTick};
-  co_await metastore::catch_up(env_, metastore_, std::move(how));
+  co_await wait_for_current_view(env_, metastore_);
   --catching_up_;
   publish();
+}
+
+Task<void> StallWatch::wait_until_heard() {
+  while (awaited_term_) co_await sleep_for(env_, kStallTick);
+  co_await wait_for_current_view(env_, metastore_);
+  unheard_ = false;
 }
 
 bool StallWatch::has_just_ended() const {

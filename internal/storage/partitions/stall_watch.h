@@ -26,9 +26,10 @@ class StallWatch {
  public:
   // The referenced objects must outlive this one. `on_change` is called when a stall begins or
   // ends. `on_timed` gets a directory on each volume every few seconds, with SlowSyncs::slow_for().
+  // `awaits_term` returns whether this node's Raft replica is still storing a new term.
   using OnTimed = std::function<void(const std::string& path, Nanos slow_for)>;
   StallWatch(Env& env, Partitions& partitions, metastore::Proposer& metastore,
-             std::function<void()> on_change, OnTimed on_timed);
+             std::function<void()> on_change, OnTimed on_timed, std::function<bool()> awaits_term);
   void start();
   Task<void> stop() { return tasks_.stop(); }
 
@@ -41,6 +42,9 @@ class StallWatch {
   bool is_out_of_service() const { return out_of_service_; }
   // Returns the same as a text, which is empty while the node is in service.
   std::string why_out_of_service() const;
+  // Whether a slow write of a new Raft term keeps this node from answering the leader, or has done
+  // so and the node is catching up. The leader replaces a silent owner before a stall is found.
+  bool is_unheard() const { return unheard_; }
   // Whether a stalled disk has begun to respond again in the last seconds. The other nodes may
   // share its storage, and their reports of the stall are then committed only now, and withdrawn
   // one after the other.
@@ -63,12 +67,14 @@ class StallWatch {
   void end_period();
   void publish();
   Task<void> catch_up();
+  Task<void> wait_until_heard();
 
   Env& env_;
   Partitions& partitions_;
   metastore::Proposer& metastore_;
   const std::function<void()> on_change_;
   const OnTimed on_timed_;
+  const std::function<bool()> awaits_term_;
   std::vector<Directory> directories_;  // in the order of detector_
   std::size_t wal_ = 0;                 // its index
   // The indexes of the topics' own volumes, by disk and topic.
@@ -78,6 +84,8 @@ class StallWatch {
   bool responds_ = false;              // that is of the present stall
   bool was_stalled_ = false;           // at the last tick
   int catching_up_ = 0;                // running calls of catch_up()
+  bool awaited_term_ = false;          // at the last tick
+  bool unheard_ = false;
   std::atomic<bool> out_of_service_ = false;
   TaskGroup tasks_;
 };

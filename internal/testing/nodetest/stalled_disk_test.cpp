@@ -216,6 +216,36 @@ TEST_P(StalledDisk, OwnerResignsBeforeItNoticesTheStall_ShowsNoMessageOfThatPart
   EXPECT_THAT(page.value().unavailable, ::testing::Contains(::testing::Key(partition)));
 }
 
+// A replica answers a new leader only after it has stored the new term.
+TEST_P(StalledDisk, ElectionSilencesTheNodeBeforeItNoticesTheStall_ItServesNoFormerPartition) {
+  produce(well, used);
+  c.sim.run_for(1s);
+  const auto store_of = [&](int node) -> metastore::Metastore& {
+    return dynamic_cast<metastore::Metastore&>(c.running(node).node.metastore());
+  };
+  const metastore::TopicRowPtr before = c.broker(sick).view()->topics.get("used");
+  PartitionId partition(0);
+  const auto is_owner = [&] {
+    return c.broker(well).view()->assignment("used", partition)->owner_node == cat("n", sick);
+  };
+  while (!is_owner()) partition = partition.next();
+  int leader = 1;
+  while (!store_of(leader).leader().is_self) ++leader;
+  const int successor = leader == well ? 6 - sick - well : well;
+  stall("/");
+  (void)c.on(leader, store_of(leader).transfer_leadership(cat("n", successor), 1s));
+  ASSERT_TRUE(c.sim.run_until([&] { return !is_owner(); }, 3s));
+  const auto page = c.on(sick, c.running(sick).node.queues().peek(before, {}));
+  ASSERT_TRUE(page) << page.error().text();
+  EXPECT_THAT(page.value().unavailable, ::testing::Contains(::testing::Key(partition)));
+  const api::ConsumeRequest one{.topic = "used",
+                                .incarnation = used.incarnation,
+                                .partition = partition,
+                                .max = 1,
+                                .visibility = 1h};
+  EXPECT_FALSE(c.on(sick, c.broker(sick).consume(one)));
+}
+
 TEST_P(StalledDisk, DiskReturnsBeforeTheMetadataIsCurrent_TheNodeLeasesNothingOfItsOwn) {
   produce(well, used);
   c.sim.run_for(1s);
