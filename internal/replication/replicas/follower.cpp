@@ -483,7 +483,8 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
 
 Task<Result<void>> Followers::write_chunk(const storage::Pin& pin,
                                           std::shared_ptr<const seglog::Chunk> chunk,
-                                          datadir::DiskReserve* lender, bool& is_only_full) {
+                                          std::uint64_t keep_free, datadir::DiskReserve* lender,
+                                          bool& is_only_full) {
   struct Found {
     bool must_reopen = false;
     std::optional<ReplicaSpace> space;
@@ -492,11 +493,14 @@ Task<Result<void>> Followers::write_chunk(const storage::Pin& pin,
   const std::uint64_t bytes = chunk->bytes.size();
   const auto role = role_of(pin);
   const bool measures = role && role->is_measurement_due(bytes) && reports_space();
-  Partition::LogJob append = [&fs = context_.env.fs, chunk = std::move(chunk), lender, measures,
-                              directory = pin->log->directory(),
+  Partition::LogJob append = [&fs = context_.env.fs, chunk = std::move(chunk), keep_free, lender,
+                              measures, directory = pin->log->directory(),
                               found](seglog::SegmentedLog& files) -> Result<void> {
     found->must_reopen = files.must_reopen();
-    if (lender != nullptr && !lender->lend(directory, chunk->bytes.size()))
+    if (keep_free > 0) found->space = measure_space(fs, directory);
+    const bool is_too_full =
+        found->space && found->space->available < keep_free + chunk->bytes.size();
+    if (is_too_full || (lender != nullptr && !lender->lend(directory, chunk->bytes.size())))
       return Error::system(ENOSPC, cat("write to ", directory));
     Result<void> written = files.append_chunk(*chunk);
     if (measures) found->space = measure_space(fs, directory);
@@ -504,7 +508,7 @@ Task<Result<void>> Followers::write_chunk(const storage::Pin& pin,
   };
   const Nanos began = context_.env.clock.mono();
   const Result<void> appended = co_await pin->log->with_log("follower append", std::move(append));
-  if (found->space) role->note_space(*found->space);
+  if (found->space && role) role->note_space(*found->space);
   if (appended && context_.options.timed)
     context_.options.timed(pin->id, context_.env.clock.mono() - began, bytes);
   if (appended) co_return ok();
@@ -520,7 +524,8 @@ Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall
   const auto chunk =
       std::make_shared<const seglog::Chunk>(std::move(call.chunk).value_or(seglog::Chunk{}));
   bool is_only_full = false;
-  const Result<void> appended = co_await write_chunk(pin, chunk, nullptr, is_only_full);
+  const Result<void> appended =
+      co_await write_chunk(pin, chunk, call.keep_free, nullptr, is_only_full);
   if (!is_only_full) co_return appended;
   // Only the rest of the call can lead to free space. The answer's end shows that the records are
   // missing. An owner of an earlier release would send them again without a pause.
@@ -536,7 +541,7 @@ Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall
   const bool is_needed =
       row->is_in_sync({context_.node_id, call.to.disk}) && row->in_sync.size() <= row.min_in_sync;
   if (!is_needed || context_.options.reserve == nullptr) co_return appended;
-  co_return co_await write_chunk(pin, chunk, context_.options.reserve, is_only_full);
+  co_return co_await write_chunk(pin, chunk, 0, context_.options.reserve, is_only_full);
 }
 
 Task<Result<HeldLeases>> Followers::take_leases(const std::string& caller, AppendCall& call,

@@ -105,11 +105,12 @@ class Followers {
                                                   const AppendCall& call);
   Task<Result<void>> cut(const std::string& caller, const ReplicaRef& ref, seglog::Position at);
   Task<Result<void>> replace(const std::string& caller, const AppendCall& call, OldFiles old);
-  // Appends the chunk, in space from `lender` unless that is null. After an error, `is_only_full`
-  // says whether the log is still usable, and only lacks space.
+  // Appends the chunk, in space from `lender` unless that is null. It must leave `keep_free` bytes.
+  // After an error, `is_only_full` says whether the log is still usable, and only lacks space.
   Task<Result<void>> write_chunk(const storage::Pin& pin,
                                  std::shared_ptr<const seglog::Chunk> chunk,
-                                 datadir::DiskReserve* lender, bool& is_only_full);
+                                 std::uint64_t keep_free, datadir::DiskReserve* lender,
+                                 bool& is_only_full);
   // Appends the call's chunk, which continues the log. On a full disk, it succeeds without the
   // chunk if the log has the epoch's marker and every committed record.
   Task<Result<void>> take_records(const std::string& caller, AppendCall& call,

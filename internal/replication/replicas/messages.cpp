@@ -145,7 +145,7 @@ std::string encode(const AppendCall& call) {
       (call.stand_ins_end != Offset(0) ? kHasStandIns : 0) |
       (call.lacks_stand_ins ? kLacksStandIns : 0);
   Bytes last;
-  if (flags != 0) ByteWriter(last).u8(static_cast<std::uint8_t>(flags));
+  if (flags != 0 || call.keep_free != 0) ByteWriter(last).u8(static_cast<std::uint8_t>(flags));
   if (call.chunk_age_ms != 0) ByteWriter(last).varint(call.chunk_age_ms);
   if (call.leases) {
     ByteWriter leases(last);
@@ -156,6 +156,7 @@ std::string encode(const AppendCall& call) {
   }
   if (call.settled_below != Offset(0)) ByteWriter(last).varint(call.settled_below.value());
   if (call.stand_ins_end != Offset(0)) ByteWriter(last).varint(call.stand_ins_end.value());
+  if (call.keep_free != 0) ByteWriter(last).varint(call.keep_free);  // no flag is left for it
   const std::string trailer = to_text(last);
   if (!call.chunk) return to_text(bytes) + trailer;
   write_position(out, call.chunk->from);
@@ -195,6 +196,7 @@ Result<AppendCall> decode_append(std::string_view body) {
   if ((flags & kHasSettled) != 0) call.settled_below = Offset(in.varint());
   if ((flags & kHasStandIns) != 0) call.stand_ins_end = Offset(in.varint());
   call.lacks_stand_ins = (flags & kLacksStandIns) != 0;
+  if (in.ok() && in.remaining() > 0) call.keep_free = in.varint();
   if (call.settled_below > call.oldest) in.fail();
   const bool own_epoch_last = call.markers.empty() || call.markers.back().epoch == call.to.epoch;
   if (call.to.epoch == RaftIndex(0) || call.log == LogId(0) || !own_epoch_last) in.fail();

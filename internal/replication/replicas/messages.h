@@ -90,6 +90,9 @@ struct AppendCall {
   // Some records below `settled_below` may be lost. Only the first call to a follower that is out
   // of sync says so, and a call that begins its log anew.
   bool lacks_stand_ins = false;
+  // The follower treats its disk as full if the chunk would leave fewer bytes. It is set only for a
+  // follower that has reported its space, which needs feature level 14.
+  std::uint64_t keep_free = 0;
 };
 
 std::string encode(const ReplicaRef& ref);

@@ -125,6 +125,9 @@ class Owner final : public storage::ReplicaRole,
   // Returns an in-sync follower whose report fails the test, unless the commit needs none of those.
   template <class Test>
   const PartitionReplica* needed_follower_that_fails(const Row& row, Test test) const;
+  // Returns AppendCall::keep_free for that chunk.
+  std::uint64_t kept_free_by(const PartitionReplica& follower, const seglog::Chunk& chunk) const;
+  bool is_failing(const PartitionReplica& member) const;
   Task<void> resign_if_others_have_room(std::string why);
   Task<void> resign_while_full(std::string why);
   Task<void> close_to_withdraw();
@@ -170,10 +173,12 @@ class Owner final : public storage::ReplicaRole,
   Task<Result<bool>> lacks_stand_ins();
   Task<Result<bool>> lacks_stand_ins_for(PartitionReplica follower);
   // Reads the chunk of a call, and waits for the rate limits. `moves`: a move adds the follower.
-  Task<Result<void>> add_chunk(AppendCall& call, seglog::Position from, bool moves);
+  Task<Result<void>> add_chunk(const std::string& node, AppendCall& call, seglog::Position from,
+                               bool moves);
   // Sends the call's chunk and the following ones through the window, and leaves the last in
   // `call`.
-  Task<Result<void>> send_ahead(ChunkWindow& window, AppendCall& call, bool moves);
+  Task<Result<void>> send_ahead(const std::string& node, ChunkWindow& window, AppendCall& call,
+                                bool moves);
   Task<Result<seglog::Chunk>> read_older(seglog::Position from, std::uint64_t bytes_max);
   std::optional<seglog::Chunk> recent_from(seglog::Position from) const;
   Task<void> capture_consumers();

@@ -1,7 +1,9 @@
 // The owner's answers to full disks. Only acks can make room, so leases, purges and freeing must go
 // on while records cannot be written.
 #include <algorithm>
+#include <functional>
 #include <utility>
+#include <vector>
 
 #include "internal/replication/replicas/owner.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -36,15 +38,41 @@ const SpaceReport* Owner::space_of(const PartitionReplica& follower) const {
   return differs ? &own->second : &newest->second;
 }
 
+bool Owner::is_failing(const PartitionReplica& member) const {
+  for (std::size_t i = 0; i < core_.followers(); ++i) {
+    if (core_.follower(i).replica == member) return core_.follower(i).failing;
+  }
+  return false;
+}
+
+std::uint64_t Owner::kept_free_by(const PartitionReplica& follower,
+                                  const seglog::Chunk& chunk) const {
+  const SpaceReport* own = space_of(follower);
+  const bool has_records = chunk.end > chunk.from.offset;
+  if (own == nullptr || !has_records || room_in(*own).admits(chunk.bytes.size())) return 0;
+  const Row row = current();
+  if (!row) return 0;
+  // An idle owner makes no call that would show a failure.
+  const auto works = [&](const PartitionReplica& replica) {
+    const metastore::Member* member = row.view->members.find(replica.node);
+    return member != nullptr && member->status == metastore::MemberStatus::alive &&
+           member->fault_of(replica.disk).empty() && !is_failing(replica);
+  };
+  std::vector<std::uint64_t> kept;  // by the follower that would take its place
+  for (const PartitionReplica& member : row->in_sync) {
+    const SpaceReport* other = space_of(member);
+    if (member != follower && member != row->owner() && other != nullptr && works(member))
+      kept.push_back(kept_by_spare_follower(room_in(*own), room_in(*other), chunk.bytes.size()));
+  }
+  // The last follower is never given up for this, even if min_in_sync is 1.
+  const std::size_t needed = std::max<std::size_t>(row.min_in_sync, 2) - 1;
+  std::ranges::sort(kept, std::greater());
+  return kept.size() < needed ? 0 : kept[needed - 1];
+}
+
 template <class Test>
 const PartitionReplica* Owner::needed_follower_that_fails(const Row& row, Test test) const {
   if (!row) return nullptr;
-  const auto is_failing = [this](const PartitionReplica& member) {
-    for (std::size_t i = 0; i < core_.followers(); ++i) {
-      if (core_.follower(i).replica == member) return core_.follower(i).failing;
-    }
-    return false;
-  };
   const PartitionReplica* failed = nullptr;
   std::size_t passed = 1;  // the owner
   for (const PartitionReplica& member : row->in_sync) {

@@ -254,6 +254,16 @@ TEST(ReplicaMessages, Append_SurvivesEncodingAndNoPrefixDecodes) {
     EXPECT_FALSE(decode_append(body.substr(0, size))) << size;
 }
 
+TEST(ReplicaMessages, RoomToKeep_ArrivesWithAndWithoutOtherOptionalFields) {
+  AppendCall call;
+  call.to = {{"orders", PartitionId(2)}, Incarnation(3), "disk", RaftIndex(4)};
+  call.log = LogId(5);
+  call.keep_free = 1 << 20;
+  EXPECT_EQ(decode_append(encode(call)).value().keep_free, call.keep_free);
+  call.stand_ins_end = Offset(6);
+  EXPECT_EQ(decode_append(encode(call)).value().keep_free, call.keep_free);
+}
+
 TEST(ReplicaMessages, StateWithSpace_Arrives) {
   ReplicaState state = log_with(2, 9, 5);
   state.space = ReplicaSpace{1000, 30};

@@ -85,9 +85,10 @@ class FullReplicas : public QueueTest {
   }
   bool submit(int count) { return commit(large_jobs(count)); }
   // Commits as a dispatcher does, so a repeat is stored once.
-  bool commit(const std::vector<MessagePtr>& jobs) {
+  bool commit(const std::vector<MessagePtr>& jobs, CommitStep step = CommitStep::produce) {
     const RaftIndex version = c.broker(2).view()->assignment("orders", PartitionId(0))->changed_at;
     CommitBatch batch{parent.incarnation, version, OriginId(77), false, {}};
+    batch.step = step;
     for (const MessagePtr& job : jobs)
       batch.records.push_back({Sequence(std::stoul(std::string(job->payload)) + 1), job});
     auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(2));
@@ -145,6 +146,36 @@ TEST_F(FullReplicas, FollowersFillUpFirst_KeepTheRoomThatFreeingNeeds) {
     EXPECT_GT(c.machine(node).disk().space("/").value().available, kReplicaDiskBytes / 50);
   ASSERT_TRUE(c.machine(3).disk().remove("/other"));
   EXPECT_TRUE(submit(1));
+}
+
+TEST_F(FullReplicas, FollowerThatIsNotNeeded_KeepsRoomForARedriveAndUsesItWhenItIsNeeded) {
+  begin_with_reserves({});
+  leave_free(1, kReplicaDiskBytes / 16);
+  const auto in_sync = [&] {
+    return c.broker(2).view()->assignment("orders", PartitionId(0))->in_sync.size();
+  };
+  const auto available = [&] { return c.machine(1).disk().space("/").value().available; };
+  while (in_sync() == 3 && produced < 60) {
+    ASSERT_TRUE(submit(1));
+    c.sim.run_for(100ms);
+  }
+  for (int i = 0; i < 3; ++i, c.sim.run_for(5s)) ASSERT_TRUE(submit(1));
+  EXPECT_EQ(in_sync(), 2U);
+  EXPECT_GT(available(), kReplicaDiskBytes / 40);
+  c.machine(3).kill(sim::Machine::Kill::process_exit);
+  c.sim.run_for(1min);
+  const Assignment row = *c.broker(2).view()->assignment("orders", PartitionId(0));
+  EXPECT_TRUE(row.is_in_sync(*row.replica_on("n1")));
+  EXPECT_EQ(finish_all().size(), produced);
+}
+
+TEST_F(FullReplicas, EquallyFullFollowers_BothTakeTheCommitsThatUseTheLastRoom) {
+  begin_with_reserves({});
+  for (const int node : {1, 3}) leave_free(node, kReplicaDiskBytes / 25);
+  while (produced < 60 && commit(large_jobs(1), CommitStep::redrive)) c.sim.run_for(100ms);
+  EXPECT_LT(c.machine(1).disk().space("/").value().available, kReplicaDiskBytes / 40);
+  const Assignment row = *c.broker(2).view()->assignment("orders", PartitionId(0));
+  EXPECT_EQ(row.in_sync.size(), 3U);
 }
 
 TEST_F(FullReplicas, OwnerAndOneFollowerLackRoom_NoHandOverUntilTheOthersCanCommit) {

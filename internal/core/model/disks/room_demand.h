@@ -1,6 +1,7 @@
 #pragma once
 // RoomDemand decides whether a disk has room for a commit. The same rule applies to the owner and
 // to its followers. Pure. See docs/internals/freeing.md.
+#include <algorithm>
 #include <array>
 #include <cstdint>
 #include <string>
@@ -47,6 +48,20 @@ struct RoomDemand {
                "running commits need ", format_bytes(needed()));
   }
 };
+
+// Returns the bytes that a follower leaves free when a write of `bytes` does not need it, because
+// the follower with the disk `other` can take its place. Other partitions may need both disks, and
+// a redrive must fit on them. A follower may be slightly fuller than the other one, so that equally
+// full disks keep all copies.
+constexpr std::uint64_t kept_by_spare_follower(DiskRoom own, DiskRoom other, std::uint64_t bytes) {
+  const auto sixteenth = [](DiskRoom disk) {
+    return std::max<std::uint64_t>(kept_for_freeing(disk.total) / 16, 1);
+  };
+  const std::uint64_t taken = bytes + 2 * sixteenth(other);
+  const std::uint64_t left = other.available - std::min(other.available, taken);
+  const std::uint64_t most = RoomDemand{CommitStep::dead_letter}.kept(own);
+  return std::min(left / sixteenth(other), most / sixteenth(own)) * sixteenth(own);
+}
 
 // An owner that is short of room gives way to followers that have ample room. The gap between the
 // two keeps equally full disks from passing a partition around.
