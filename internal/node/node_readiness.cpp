@@ -20,9 +20,12 @@ std::string Node::Impl::why_not_for_consumers() const {
   const auto& heartbeat = plane->membership().heartbeats().last();
   const bool misses_entries = heartbeat && heartbeat->index > metastore->view()->applied &&
                               !metastore->raft_status().trouble.empty();
-  if (stalls && (misses_entries || stalls->is_unheard()) && stalls->others_can_serve())
-    return cat("node ", node_id(), " cannot store the cluster's metadata");
-  return {};
+  if (!stalls || !(misses_entries || stalls->is_unheard()) || !stalls->others_can_serve())
+    return {};
+  return cat("node ", node_id(),
+             misses_entries
+                 ? " cannot store the cluster's metadata"
+                 : " was slow to store the cluster's metadata, which may not be current");
 }
 
 // Returns why this node must not accept messages; empty if it may.

@@ -22,7 +22,8 @@ std::string replica_table(const Fields& response) {
     };
     rows.push_back({r.text("node"), r.text("node") == response.text("owner") ? "owner" : "follower",
                     r.flag("in_sync") ? "yes" : "no", number("last_epoch"), number("next_offset"),
-                    r.flag("failing") ? "writes to its log fail" : r.text("error")});
+                    r.flag("failing") ? "writes to its log fail, or its disk is nearly full"
+                                      : r.text("error")});
   }
   return together(align(
       {{"REPLICA"}, {"ROLE"}, {"IN SYNC"}, {"EPOCH", true}, {"NEXT OFFSET", true}, {"PROBLEM"}},

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "internal/core/model/topics/replica_moves.h"
 #include "internal/replication/replicas/owner.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
@@ -51,7 +52,8 @@ std::uint64_t Owner::kept_free_by(const PartitionReplica& follower,
   const bool has_records = chunk.end > chunk.from.offset;
   if (own == nullptr || !has_records || room_in(*own).admits(chunk.bytes.size())) return 0;
   const Row row = current();
-  if (!row) return 0;
+  // A move waits for the replicas that stay.
+  if (!row || entry_on(row->goal, follower.node) != nullptr) return 0;
   // An idle owner makes no call that would show a failure.
   const auto works = [&](const PartitionReplica& replica) {
     const metastore::Member* member = row.view->members.find(replica.node);

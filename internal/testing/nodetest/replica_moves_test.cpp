@@ -92,6 +92,28 @@ TEST_F(ReplicaMoves, ToAFollower_IsAHandOverThatStays) {
   expect_settled();
 }
 
+TEST_F(ReplicaMoves, FollowerThatStaysIsNearlyFull_ItTakesRecordsUntilTheMoveEnds) {
+  create({"n2", "n3", "n4"});
+  sim::SimFs& disk = machine(3).disk();
+  constexpr std::uint64_t kDiskBytes = 64U << 20U;
+  disk.faults.capacity_bytes = kDiskBytes;
+  const auto other = disk.open("/other", OpenMode::create);
+  ASSERT_TRUE(other.value()->allocate(kDiskBytes - disk.used_bytes() - kDiskBytes / 36));
+  const auto produce = [&] {
+    const std::string payload = cat("at ", sim.now().count());
+    ASSERT_TRUE(on(1, broker(1).produce(message_for(topic, id.partition, payload))));
+    sent.insert(payload);
+    sim.run_for(50ms);
+  };
+  for (int i = 0; i < 60; ++i) produce();
+  ASSERT_EQ(replicas(), "n2(n3)n4");
+  move_to({"n3", "n4", "n1"});
+  for (int i = 0; i < 200 && row().moving(); ++i) produce();
+  EXPECT_FALSE(row().moving()) << replicas();
+  sim.run_for(5s);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+}
+
 TEST_F(ReplicaMoves, RateAndPause_HoldBackOnlyTheCopy) {
   create_large({"n2", "n3", "n4"});
   move_to({"n2", "n3", "n1"}, kSlow);
