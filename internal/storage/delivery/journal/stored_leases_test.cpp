@@ -135,6 +135,19 @@ TEST_F(LastingLeases, OfferOfAFollower_LeavesTheLeasesThatWereGrantedMeanwhile) 
   EXPECT_EQ(ack({Offset(1), LeaseNonce(42)}), SettleStatus::done);
 }
 
+// The follower was the owner meanwhile, and took a late extend of the lease that ran out here.
+TEST_F(LastingLeases, OfferContinuesALeaseThatWasCountedAsEnded_ItIsResumed) {
+  config.replicated = true;
+  begin(2);
+  (void)delivery->adopt({}, {{{Offset(0), 1}, {Offset(1), 2}}, {}});
+  DecodedLeases offer{Readability::intact, {}, config.identity, {4, 9}, {}};
+  offer.state.leases = {{Offset(0), 0, 41, 1, 60'000}, {Offset(1), 0, 42, 1, 60'000}};
+  delivery->stored_leases().take_offer(offer);
+  delivery->stored_leases().begin_epoch(5);
+  EXPECT_EQ(offsets(2), Numbers{1}) << "a later delivery of the second record has ended";
+  EXPECT_EQ(ack({Offset(0), LeaseNonce(41)}), SettleStatus::done);
+}
+
 TEST_F(LastingLeases, OfferArrivesAfterTheSeal_TheExpiryOfItsLeaseStillCounts) {
   config.replicated = true;
   begin(1);
