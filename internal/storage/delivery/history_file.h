@@ -26,8 +26,8 @@ struct LoadedHistory {
   std::vector<std::pair<Offset, std::uint64_t>> undelayed_ms_ago = {};
 };
 
-// Returns the history stored for `identity`, or for any if that is 0. Changes nothing. Fails only
-// for a file with an unknown version, with unavailable.
+// Returns the history stored for `identity`, or for any if that is 0. Changes nothing. Fails if
+// the file cannot be read or has an unknown version, but not if it is damaged.
 Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
                                    std::uint64_t identity, UnixMillis now);
 // The same for the file's only writer. It removes the remains of an interrupted write, and the

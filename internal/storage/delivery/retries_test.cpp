@@ -95,6 +95,17 @@ TEST_F(Retries, EveryFailedWrite_LowersCountsAtMost) {
   EXPECT_EQ(one().deliveries, delivered + 1) << "each failed write was repeated";
 }
 
+TEST_F(Retries, ReadError_FailsTheOpeningAndKeepsTheCounts) {
+  open();
+  log->commit(1);
+  nack(one(), seconds(0));
+  EXPECT_TRUE(close());
+  world.disk.fail_call(sim::FsCall::pread, 1, false, EIO, kHistoryFileName);
+  EXPECT_FALSE(world.run(Delivery::open(world.env, config, log)));
+  open();
+  EXPECT_EQ(one().deliveries, 2U);
+}
+
 TEST_F(Retries, DamagedFile_CostsCountsOnlyAndIsReplaced) {
   open();
   log->commit(2);
