@@ -117,7 +117,13 @@ Task<void> Family::restore(Queue& queue, Job& job, std::string line) {
                         {{"Content-Type", "application/x-ndjson"}}};
   const Reply reply = co_await client_.once(request);
   const bool is_duplicate = !reply.body["duplicates"].items().empty();
-  if (reply.unsure) {
+  // After a failure, the node repeats the commit, and may find the message that it has just stored.
+  const bool may_be_own_duplicate =
+      is_duplicate && queue.settings().window > Time(0) &&
+      std::ranges::any_of(cluster_.judge.incidents, [&](const Incident& fault) {
+        return (fault.cause & kNodeFailure) != 0 && fault.span.to >= reply.span.from;
+      });
+  if (reply.unsure || may_be_own_duplicate) {
     queue.give_up(job.content.number);
   } else if (reply.status == 202 && !is_duplicate) {
     queue.salvaged(job, reply);
