@@ -159,11 +159,7 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
   core_.complete_call(follower, call, *view, own_log(), kCallContentBytesMax, began);
   if (!call.throttled) activity_.notify_all();
   const auto on_progress = [this, follower, &replica] {
-    // A node with a stalled disk answers other calls, which says nothing about this one.
-    const metastore::ViewPtr now = context_.metastore.view();
-    const metastore::Member* member = now->members.find(replica.node);
-    const std::string_view fault = member != nullptr ? member->fault_of(replica.disk) : "";
-    if (fault == disk_fault::kFailing || fault == disk_fault::kNodeFailing) return;
+    if (context_.has_failing_disk(replica)) return;
     core_.on_call_progress(follower, context_.env.clock.mono());
   };
   NARAD_CO_TRY(
