@@ -150,9 +150,11 @@ Task<bool> Family::send(std::vector<Content> contents, bool through_sqs) {
       contents[i].was_resent = reply.unsure;
       top().accepted(contents[i], reply);
     }
-    // A node that hangs for longer than the window stores its attempt again when it wakes.
-    const bool may_be_late =
-        reply.unsure && phase_ == Phase::lasting_fault && cluster_.suffers(kSilence);
+    // Attempts that are further apart than the window are both stored. A node that hangs makes its
+    // attempt when it wakes.
+    const bool outlasts_window = reply.span.to - reply.span.from > top().settings().window;
+    const bool hangs = phase_ == Phase::lasting_fault && cluster_.suffers(kSilence);
+    const bool may_be_late = reply.unsure && (outlasts_window || hangs);
     for (const Content& content : may_be_late ? contents : std::vector<Content>())
       top().maybe_accepted(content);
     if (!reply.unsure) check_space(reply, request.body.size());
