@@ -113,6 +113,8 @@ class Queue {
   std::vector<Job*> deliverable();
   // Returns the numbers of those that have been committed, and that no rate holds back.
   std::set<std::size_t> certainly_ready();
+  // Whether retention may have deleted the message.
+  bool is_expiring(const Job& job) const;
   // Whether the message stays as it is until the client changes it.
   bool is_steady(const Job& job) const;
   // Whether it was acked after a plain life in this topic, and no fault can bring it back.
@@ -148,7 +150,6 @@ class Queue {
   void compare_failures(Job& job, std::int64_t failures);
   void compare_notes(Job& job, const Sighting& seen, Span span);
 
-  bool is_expiring(const Job& job) const;
   Time kept_for(const Job& job, const Removal& removal) const;
   void note_held_lease(const Job& job);
   void record(Job& job, const std::string& request, const Response& response);

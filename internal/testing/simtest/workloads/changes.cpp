@@ -16,8 +16,7 @@ Task<void> Family::remove(Queue& queue) {
   constexpr std::size_t kDistinctBytes = 24;
   if (job->content.bytes > kDistinctBytes && !cluster_.judge.carries && chance(50))
     co_return co_await discard(queue, *job, job->content.payload().substr(1, kDistinctBytes));
-  queue.deleted(
-      *job, co_await client_.insist({"DELETE", cat(path(queue), "/messages/", job->content.id)}));
+  queue.deleted(*job, co_await ask_by_id(queue, *job, {"DELETE", ""}));
 }
 
 // The model then expects that job to be gone, and all others to stay.
@@ -36,12 +35,19 @@ Task<void> Family::discard(Queue& queue, Job& job, std::string text) {
   }
 }
 
+// While a node is down, no node can say that an expired message is not in that node's WAL.
+Task<Reply> Family::ask_by_id(const Queue& queue, const Job& job, Request request) {
+  request.target = cat(path(queue), "/messages/", job.content.id, request.target);
+  return client_.insist(std::move(request), [&queue, &job](const Reply& reply) {
+    return queue.is_expiring(job) && reply.text.find("was not found") != std::string::npos;
+  });
+}
+
 Task<void> Family::reschedule_job(Queue& queue, Job& job, Time delay) {
   const bool force = chance(50);
   const Members body{{"delay_ms", cat(delay / 1ms)}, {"force", force ? "true" : "false"}};
-  const Request request{"POST", cat(path(queue), "/messages/", job.content.id, "/reschedule"),
-                        to_json(body)};
-  queue.rescheduled(job, delay, force, co_await client_.insist(request));
+  const Request request{"POST", "/reschedule", to_json(body)};
+  queue.rescheduled(job, delay, force, co_await ask_by_id(queue, job, request));
 }
 
 Task<void> Family::reschedule(Queue& queue) {

@@ -160,12 +160,12 @@ Task<Reply> Client::once(Request request) {
   co_return reply;
 }
 
-Task<Reply> Client::insist(Request request) {
+Task<Reply> Client::insist(Request request, std::function<bool(const Reply&)> suffices) {
   const Time began = cluster_.sim.now();
   bool unsure = false;
   for (Patience patience(cluster_, kSettlingTime);;) {
     Reply reply = co_await once(request);
-    if (!reply.asks_for_repeat()) {
+    if (!reply.asks_for_repeat() || (suffices && suffices(reply))) {
       reply.span.from = began;
       reply.unsure = unsure;
       co_return reply;

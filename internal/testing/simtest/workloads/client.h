@@ -1,6 +1,7 @@
 #pragma once
 // Client sends HTTP and SQS requests to the nodes of "swarm" over the simulated network. It runs on
 // the clients' machine. When a run has failed, its waits never end, so callers need no error path.
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -77,8 +78,8 @@ class Client {
   Client(Cluster& cluster, std::string name);
 
   Task<Reply> once(Request request);
-  // Repeats the request until its response is final.
-  Task<Reply> insist(Request request);
+  // Repeats the request until its response is final, or `suffices` accepts it.
+  Task<Reply> insist(Request request, std::function<bool(const Reply&)> suffices = {});
   Task<void> wait(Time length);
   // Fails the run, and never returns.
   Task<void> give_up(std::string why);

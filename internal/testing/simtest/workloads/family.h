@@ -167,6 +167,8 @@ class Family {
   // changes.cpp
   Task<void> remove(Queue& queue);
   Task<void> reschedule(Queue& queue);
+  // Repeats a request for the job with that id. `request.target` is what follows the id.
+  Task<Reply> ask_by_id(const Queue& queue, const Job& job, Request request);
   Task<void> reschedule_job(Queue& queue, Job& job, Time delay);
   Task<void> discard(Queue& queue, Job& job, std::string text);
   Task<void> purge(Queue& queue);

@@ -50,6 +50,7 @@ class Outage {
   void leave_only_room_of_producers();
   Task<void> redrive_some();
   Task<void> remove_limits_if_blocked();
+  Task<bool> purge_refused_letters();
   Task<bool> redrive(JobQueue& queue);
   std::size_t count_undone() const;
   Task<void> recover();
@@ -210,6 +211,23 @@ Task<void> Outage::remove_limits_if_blocked() {
   }
 }
 
+// The manual's remedy for letters that no redrive takes. Only they are left in any partition, so
+// the undone jobs wait in WALs for that room. Returns whether it has purged the letters.
+Task<bool> Outage::purge_refused_letters() {
+  const JobQueue& queue = queues_.front();
+  const std::int64_t refused = queue.redrive["refused"].number();
+  if (!has_retired_ || queue.redrive["state"].text() != "done" || refused == 0) co_return false;
+  const Reply backlog = co_await client_.insist({"GET", "/v1/backlog"});
+  for (const Json& topic : backlog.body["topics"].items()) {
+    const std::string name = topic["name"].text();
+    if (!name.starts_with("outage-")) continue;
+    const std::int64_t expected = name == queue.dead ? refused : 0;
+    if (!topic["complete"].is_true() || topic["backlog"].number() != expected) co_return false;
+  }
+  (void)co_await client_.insist({"POST", path(queue.dead) + "/purge"});
+  co_return true;
+}
+
 // Starts a redrive unless one runs. Returns whether more messages have moved since the last call.
 Task<bool> Outage::redrive(JobQueue& queue) {
   offset_metadata();
@@ -246,7 +264,10 @@ Task<void> Outage::recover() {
       if (has_child_) advances |= co_await work(queue.child, "ack");
     }
     if (advances) advanced_at = cluster_.sim.now();
-    if (cluster_.sim.now() > advanced_at + kChildDelay) co_await remove_limits_if_blocked();
+    if (cluster_.sim.now() > advanced_at + kChildDelay) {
+      co_await remove_limits_if_blocked();
+      advances = co_await purge_refused_letters();
+    }
     if (advances || !patience) patience.emplace(cluster_, kSettlingTime + kChildDelay);
     if (co_await patience->again()) continue;
     std::string undone;

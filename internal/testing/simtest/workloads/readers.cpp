@@ -215,8 +215,7 @@ Task<void> Family::keys(Queue& queue) {
 Task<void> Family::look_up(Queue& queue) {
   Job* job = pick(queue, [&](const Job& each) { return queue.is_steady(each); });
   if (job == nullptr) co_return;
-  const Reply reply =
-      co_await client_.insist({"GET", cat(path(queue), "/messages/", job->content.id)});
+  const Reply reply = co_await ask_by_id(queue, *job, {"GET", ""});
   if (reply.body["payload"].raw() != job->content.payload())
     queue.broken(kNotLost, *job, "a search by its id gets " + reply.text);
 }
