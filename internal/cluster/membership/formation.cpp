@@ -56,6 +56,7 @@ void Formation::add_routes(peer::Server& server) {
 }
 
 void Formation::set_phase(Phase phase, std::string detail) {
+  if (phase_ == Phase::removed) return;
   if (phase != phase_ || detail != detail_) {
     NARAD_LOG_INFO(env_.log, "membership", {"now", detail});
   }
@@ -67,7 +68,7 @@ void Formation::removed(const wire::MemberRefusal& refusal) {
   const std::string text =
       removed_text(host_.disk().node, refusal.removed_at, refusal.removed_ms, host_.data_dir());
   set_phase(Phase::removed, text);
-  env_.process.exit(kExitRemoved, text);
+  leave_(text);
 }
 
 Task<void> Formation::probe(std::size_t index, std::shared_ptr<Probe> round) {
@@ -188,7 +189,7 @@ Task<bool> Formation::try_join(Join decision) {
 
 Task<bool> Formation::rejoin() {
   const bool admitted = co_await try_join(Join{host_.disk().cluster_id, {}});
-  if (phase_ != Phase::removed) set_phase(Phase::member, "member");
+  set_phase(Phase::member, "member");
   co_return admitted;
 }
 

@@ -75,6 +75,11 @@ class Formation {
   // Returns the reports of the latest round of probes, or none if it began before `since`.
   std::vector<PeerReport> reports_since(Nanos since) const;
 
+  // Acts on the news that this node has been removed, from a heartbeat or a request to join.
+  void removed(const wire::MemberRefusal& refusal);
+  // removed() calls `leave` with the reason, perhaps repeatedly. It must end the process with
+  // kExitRemoved. By default, that happens at once.
+  void leave_with(std::function<void(std::string why)> leave) { leave_ = std::move(leave); }
   // Acts on the news that the cluster of `by` has replaced this node's. A node whose Raft store is
   // still untouched joins the new cluster. Any other node exits with kExitRemoved.
   void superseded(const peer::Sender& by);
@@ -91,7 +96,6 @@ class Formation {
   Task<Result<>> bootstrap(Bootstrap decision);
   Task<bool> try_join(Join decision);  // true: admitted, or phase_ is removed
   void set_phase(Standing::Phase phase, std::string detail);
-  void removed(const wire::MemberRefusal& refusal);
 
   Env& env_;
   FormationHost& host_;
@@ -100,6 +104,9 @@ class Formation {
   const std::map<std::string, Endpoint> addresses_;
   const Known known_;
   const FormationOptions options_;
+  std::function<void(std::string)> leave_ = [this](const std::string& why) {
+    env_.process.exit(kExitRemoved, why);
+  };
   Standing::Phase phase_ = Standing::Phase::starting;
   std::string detail_;
   std::size_t first_asked_ = 0;    // rotates the peer that gets the first join request

@@ -21,10 +21,7 @@ Membership::Membership(Env& env, FormationHost& host, Consensus& consensus, peer
       heartbeater_(
           env, consensus, caller, service_, [this] { return host_.member_info(); },
           std::move(drain), [this] { return others(); },
-          [this](const wire::MemberRefusal& r) {
-            leave_(removed_text(node_, r.removed_at, r.removed_ms, host_.data_dir()));
-          },
-          options.heartbeat),
+          [this](const wire::MemberRefusal& r) { formation_.removed(r); }, options.heartbeat),
       controller_(
           env, consensus, leadership_, [this] { return host_.disk().cluster_id; },
           options.controller),

@@ -45,9 +45,6 @@ class Membership {
   void place_with(std::unique_ptr<PartitionPlacer> placer) {
     controller_.place_with(std::move(placer));
   }
-  // `leave` is called with the reason whenever a heartbeat shows that this node has been removed.
-  // It must end the process with kExitRemoved. By default, that happens at once.
-  void leave_with(std::function<void(std::string why)> leave) { leave_ = std::move(leave); }
   void add_routes(peer::Server& server);
   Task<Result<Formed>> form() { return formation_.run(); }
   // REQUIRES: form() has returned, and not with `removed`.
@@ -57,6 +54,9 @@ class Membership {
   Task<void> stop();
 
   // See Formation.
+  void leave_with(std::function<void(std::string why)> leave) {
+    formation_.leave_with(std::move(leave));
+  }
   void superseded(const peer::Sender& by) { formation_.superseded(by); }
   bool changing_cluster() const { return formation_.changing_cluster(); }
 
@@ -107,9 +107,6 @@ class Membership {
   std::map<std::string, std::string> logged_problems_;  // peer -> the problem last logged for it
   Formation formation_;
   MembershipService service_;
-  std::function<void(std::string)> leave_ = [this](const std::string& why) {
-    env_.process.exit(kExitRemoved, why);
-  };
   Heartbeater heartbeater_;
   Controller controller_;
   Failover failover_;

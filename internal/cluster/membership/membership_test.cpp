@@ -309,6 +309,23 @@ TEST(Membership, RemovedMember_IsToldAndEndsWithSeventySeven) {
   EXPECT_THAT(w.machine("n4").last_exit()->why, HasSubstr("was removed from its cluster at 20"));
 }
 
+// Between the two entries of a removal, the node is unknown to the leader and requests to join.
+TEST(Membership, RemovedMember_FinishesItsRequestsHoweverItLearnsOfTheRemoval) {
+  for (Nanos entry_takes = 200ms; entry_takes < 2s; entry_takes += 300ms) {
+    World w(4);
+    ASSERT_TRUE(w.form());
+    std::string reason;
+    w.node("n4").membership.leave_with([&](std::string why) { reason = std::move(why); });
+    w.raft_group.entry_takes = entry_takes;
+    w.raft_group.apply(metastore::SetDraining{"n4", true});
+    w.raft_group.apply(metastore::Leaving{"n4", w.member("n4")->drain_id});
+    ASSERT_TRUE(w.until([&] { return !reason.empty(); }));
+    w.sim.run_for(10s);
+    ASSERT_TRUE(w.machine("n4").up());
+    EXPECT_THAT(w.node("n4").membership.why_not_ready(), ::testing::ElementsAre(HasSubstr(reason)));
+  }
+}
+
 TEST(Membership, RemovedMemberThatReturns_SaysWhenAndHow) {
   World w(4);
   ASSERT_TRUE(w.form());
