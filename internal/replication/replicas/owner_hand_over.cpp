@@ -41,6 +41,7 @@ Task<void> Owner::suspend_serving(Haste haste) {
   stored_leases_.seal();
   news_.notify_all();
   capture_due_.notify_all();
+  progress_.notify_all();
 }
 
 void Owner::resume_serving() {
@@ -59,16 +60,25 @@ Task<void> Owner::await_hand_over() {
 
 // Closing stores the consumer state, and the successor collects it from this node.
 Task<Result<void>> Owner::give_to_longer_log(Row row, PartitionReplica successor) {
-  // Without a leader the proposal fails, and each attempt would only stop the consumers.
-  const bool suspends = core_.handing() == Handing::no && !context_.metastore.leader().node.empty();
+  // Each attempt would only stop the consumers.
+  if (context_.metastore.leader().node.empty())
+    co_return Error(Errc::unavailable, "the cluster has no metastore leader");
+  // A planned hand-over may be running. It seals the partition too, but then waits for an epoch.
+  while (core_.handing() == Handing::copying || core_.handing() == Handing::settling)
+    co_await progress_.wait();
+  const bool suspends = core_.handing() == Handing::no;
   if (suspends) {
     core_.set_handing(Handing::copying);
     co_await suspend_serving(Haste::urgent);
-    keep_granted_leases();
   }
+  keep_granted_leases();
+  ++open_proposals_;
   const Result<void> given = co_await context_.hand_over(id_, std::move(row), std::move(successor),
                                                          false, "its log is further ahead");
-  if (suspends && current()) resume_serving();
+  if (given || given.error().code() == Errc::unknown_outcome) co_await await_current_view();
+  if (!current()) co_return given;
+  if (suspends) resume_serving();
+  note_outcome_known();
   co_return given;
 }
 

@@ -325,6 +325,29 @@ TEST_F(PlannedWork, AStoppingOwnerDoesNotKnowWhetherItHasHandedOver_ItConfirmsNo
   end_stop(2, stopped);
 }
 
+TEST_F(PlannedWork, AMoveMeetsAHandOverToALongerLog_TheAcksOfTheOwnerHold) {
+  replicate();
+  produce(2);
+  const std::vector<api::LeasedMessage> jobs = take(parent);
+  c.sim.run_for(3s);
+  // Node 1 gets a record that node 3 lacks. Node 3 takes over, and waits for node 2 to answer.
+  c.net.block(c.machine(2).id(), c.machine(3).id());
+  ASSERT_TRUE(c.on(2, c.broker(2).produce_batch({message_for(parent, PartitionId(0), "last")})));
+  c.sim.run_for(100ms);
+  metastore::ReplicaChange change =
+      metastore::unchanged_replicas({parent.name, PartitionId(0)}, row(parent));
+  change.owner = *std::ranges::find(change.replicas, "n3", &PartitionReplica::node);
+  ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(metastore::ChangeReplicas{{change}})));
+  wait_until(
+      [&] { return c.broker(3).view()->assignment("orders", PartitionId(0))->owner_node == "n3"; });
+  ASSERT_TRUE(ack(3, jobs.at(1)));
+  ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"orders", PartitionId(0)}, "n1", {}})));
+  wait_until([&] { return owner_of(c, parent) != 3; });
+  c.net.heal();
+  c.sim.run_for(10s);
+  EXPECT_EQ(progress(parent).in_flight, 1U);
+}
+
 TEST_F(PlannedWork, AMoveOfOneCopyMeetsACopyToAChild_TheChildHasItOnce) {
   const Topic child = create_child("billing");
   copy_across([&] { produce(1); }, [&] { begin_move(); }, 8s);
