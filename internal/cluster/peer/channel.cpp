@@ -127,16 +127,30 @@ bool Channel::take_answers() {
   return true;
 }
 
+// Any read may end within a frame. Only if reads keep doing so is the link busy, and the responses
+// to other calls may be queued on it.
+void Channel::note_partial_answer() {
+  const std::string_view rest = reader_.rest();
+  if (rest.empty()) return busy_since_.reset();
+  if (!busy_since_) busy_since_ = heard_at_;
+  if (heard_at_ - *busy_since_ >= kArrivalInterval) {
+    busy_since_ = heard_at_;
+    return take_receipt(0);
+  }
+  if (rest.size() < wire::kAnswerOverhead) return;
+  const auto frame = wire::decode_answer_frame(rest.substr(wire::kFrameLengthBytes));
+  if (const auto own = waiting_.find(frame.value().id); own != waiting_.end()) {
+    own->second->in_transit = true;
+    own->second->ended.notify_all();
+  }
+}
+
 Task<void> Channel::read(std::shared_ptr<Channel> self) {
   while (co_await self->reader_.fill()) {
     ++self->heard_;
     self->heard_at_ = self->env_.clock.mono();
     if (!self->take_answers()) break;
-    // A response is on its way, and the others follow it.
-    if (self->reader_.has_rest() && self->heard_at_ - self->noted_at_ >= kArrivalInterval) {
-      self->noted_at_ = self->heard_at_;
-      self->take_receipt(0);
-    }
+    self->note_partial_answer();
     co_await yield(self->env_);  // let the callers run first: a read now would find nothing
   }
   const bool lost = std::exchange(self->good_, false) && self->writer_.writes() > 0;

@@ -88,6 +88,7 @@ class Channel {
   void ping_if_quiet();
   bool take_answers();
   void take_receipt(std::uint64_t arrived);
+  void note_partial_answer();
 
   Env& env_;
   const std::shared_ptr<Stream> stream_;
@@ -101,7 +102,8 @@ class Channel {
   std::uint64_t last_id_ = 0;
   std::uint64_t receipts_ = 0;
   Nanos used_at_, heard_at_;
-  Nanos noted_at_{0};                   // when the calls were last told of a partial response
+  // Each read since then has ended within a frame. It begins again when the calls are told so.
+  std::optional<Nanos> busy_since_;
   Nanos next_deadline_ = Nanos::max();  // the earliest deadline, at which watch_time() wakes
   Event earlier_;                       // there is an earlier deadline, or the connection has ended
   std::unordered_map<std::uint64_t, Waiting*> waiting_;  // by id

@@ -116,6 +116,7 @@ std::shared_ptr<Pending<http::Response>> TestCluster::start(int from, int to, st
   auto pending = std::make_shared<Pending<http::Response>>();
   Call call(http::Method::post, std::move(target), std::move(body));
   call.otherwise = otherwise;
+  call.on_progress = on_progress;
   node(from).group.spawn(
       "call", run_call(&node(from), cat('n', to), lane, std::move(call), deadline, pending));
   return pending;

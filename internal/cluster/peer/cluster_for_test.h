@@ -125,6 +125,7 @@ class TestCluster {
   // Ends every node in order.
   void stop_all();
 
+  std::function<void()> on_progress;  // of the calls that start() makes
   sim::Sim sim;
   sim::SimNet net;
   std::vector<std::unique_ptr<NodeSetup>> setups;

@@ -91,6 +91,35 @@ TEST(QuickLane, DeadlinePassed_IsUnknownAndTheHandlerIsCancelled) {
   c.stop_all();
 }
 
+TEST(QuickLane, OtherResponsesArriveInPieces_AHungCallKeepsItsDeadline) {
+  TestCluster c(2);
+  c.boot_all();
+  c.on_progress = [] {};
+  auto hung = c.start(0, 1, "/peer/v1/steady", Lane::quick, "", seconds(2));
+  for (int i = 0; i < 50; ++i) {
+    ASSERT_TRUE(c.finish(start_echo(c, std::string(4'000, 'x'))));
+    c.sim.run_for(milliseconds(50));
+  }
+  EXPECT_TRUE(hung->done());
+  c.node(1).release.notify_all();
+  c.stop_all();
+}
+
+TEST(QuickLane, ResponsesQueueOnASlowLink_TheirDeadlinesArePostponed) {
+  TestCluster c(2);
+  c.boot_all();
+  c.on_progress = [] {};
+  c.net.faults.window_bytes = 4'000;
+  sim::Link link;
+  link.bytes_per_second = 20'000;
+  c.net.set_link(1, 0, link);
+  std::vector<std::shared_ptr<Pending<http::Response>>> calls(4);
+  for (auto& call : calls) call = start_echo(c, std::string(30'001, 'x'), seconds(1));
+  for (const auto& call : calls) EXPECT_TRUE(c.finish(call));
+  EXPECT_GT(calls.back()->ended_at, seconds(5));
+  c.stop_all();
+}
+
 TEST(QuickLane, CallsOnOneConnection_AreEachCancelledAtTheirOwnDeadline) {
   TestCluster c(2);
   c.boot_all();

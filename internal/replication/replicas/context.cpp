@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/replica_rules.h"
-#include "internal/core/model/disks/disk_fault.h"
 #include "internal/core/model/disks/room_demand.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/core/model/restart_window.h"
@@ -12,7 +11,6 @@
 #include "internal/core/wire/refusal.h"
 #include "internal/replication/replicas/hand_over_rules.h"
 #include "pkg/async/concurrent_tasks.h"
-#include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -22,21 +20,6 @@ constexpr Nanos kFirstBarrierDeadline = std::chrono::seconds(5);
 constexpr Nanos kFirstBarrierRetry = std::chrono::milliseconds(100);
 constexpr std::uint64_t kGentleRate = 10'000'000;  // bytes per second, under the gentle throttle
 constexpr Nanos kFailureMemory = std::chrono::seconds(10);
-
-Task<void> until_disk_fails(Context& context, PartitionReplica replica) {
-  do {
-    co_await sleep_for(context.env, context.options.silence);
-  } while (!context.has_failing_disk(replica));
-}
-
-// Ends a call whose deadline the progress of other calls would postpone for minutes.
-Task<Result<ReplicaState>> unless_disk_fails(Context& context, PartitionReplica replica,
-                                             Task<Result<ReplicaState>> call) {
-  auto failing = until_disk_fails(context, replica);
-  auto answer = co_await result_before(std::move(call), std::move(failing));
-  if (answer) co_return std::move(*answer);
-  co_return Error(Errc::unavailable, cat("a disk of node ", replica.node, " is failing"));
-}
 
 }  // namespace
 
@@ -184,13 +167,6 @@ Task<Result<ReplicaState>> Context::call(std::string node, peer::Lane lane, std:
   co_return decode_state(response.body);
 }
 
-bool Context::has_failing_disk(const PartitionReplica& replica) const {
-  const metastore::ViewPtr view = metastore.view();
-  const metastore::Member* member = view->members.find(replica.node);
-  const std::string_view fault = member != nullptr ? member->fault_of(replica.disk) : "";
-  return fault == disk_fault::kFailing || fault == disk_fault::kNodeFailing;
-}
-
 Task<std::vector<MemberAnswer>> Context::ask_in_sync(TopicPartition id, Row row,
                                                      std::function<void()> on_progress,
                                                      std::optional<delivery::LeaseVersion> leases) {
@@ -205,9 +181,8 @@ Task<std::vector<MemberAnswer>> Context::ask_in_sync(TopicPartition id, Row row,
                       std::ranges::find(row->replicas, replica) == row->replicas.end();
     answers.push_back({replica, std::nullopt, dead, lost});
     const ReplicaRef ref{id, row->incarnation, replica.disk, row->owner_epoch, leases};
-    auto asking = call(replica.node, peer::Lane::replica, kStatePath, encode(ref), options.silence,
-                       on_progress);
-    slots.push_back(calls.add(unless_disk_fails(*this, replica, std::move(asking))));
+    slots.push_back(calls.add(call(replica.node, peer::Lane::replica, kStatePath, encode(ref),
+                                   options.silence, on_progress)));
   }
   if (!slots.empty()) co_await calls.run();
   for (std::size_t i = 0; i < slots.size(); ++i) {

@@ -168,9 +168,6 @@ class Context {
   Task<Result<ReplicaState>> call(std::string node, peer::Lane lane, std::string_view path,
                                   std::string body, Nanos deadline,
                                   std::function<void()> on_progress = {});
-  // Whether the replica's disk is reported as failing. A node with a stalled disk answers other
-  // calls, so progress on its link says nothing about a call for that replica.
-  bool has_failing_disk(const PartitionReplica& replica) const;
   // Asks the other members of the in-sync set for their states, in the row's epoch.
   Task<std::vector<MemberAnswer>> ask_in_sync(TopicPartition id, Row row,
                                               std::function<void()> on_progress,

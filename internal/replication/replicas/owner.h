@@ -173,12 +173,12 @@ class Owner final : public storage::ReplicaRole,
   Task<Result<bool>> lacks_stand_ins();
   Task<Result<bool>> lacks_stand_ins_for(PartitionReplica follower);
   // Reads the chunk of a call, and waits for the rate limits. `moves`: a move adds the follower.
-  Task<Result<void>> add_chunk(const std::string& node, AppendCall& call, seglog::Position from,
-                               bool moves);
+  Task<Result<void>> add_chunk(const PartitionReplica& replica, AppendCall& call,
+                               seglog::Position from, bool moves);
   // Sends the call's chunk and the following ones through the window, and leaves the last in
   // `call`.
-  Task<Result<void>> send_ahead(const std::string& node, ChunkWindow& window, AppendCall& call,
-                                bool moves);
+  Task<Result<void>> send_ahead(const PartitionReplica& replica, ChunkWindow& window,
+                                AppendCall& call, bool moves);
   Task<Result<seglog::Chunk>> read_older(seglog::Position from, std::uint64_t bytes_max);
   std::optional<seglog::Chunk> recent_from(seglog::Position from) const;
   Task<void> capture_consumers();

@@ -148,18 +148,17 @@ Task<Result<void>> Owner::send_once(std::size_t follower, bool& fast) {
   if (has_bytes) {
     const seglog::Position from = core_.send_from(follower, *view);
     const bool moves = call.throttled && move_ && is_added;
-    NARAD_CO_TRY(co_await add_chunk(replica.node, call, from, moves));
+    NARAD_CO_TRY(co_await add_chunk(replica, call, from, moves));
     if (call.throttled && was_fast && from != view->start()) {
       window.emplace(context_, *senders_, replica.node, kCatchUpDeadline);
-      NARAD_CO_TRY(co_await send_ahead(replica.node, *window, call, moves));
+      NARAD_CO_TRY(co_await send_ahead(replica, *window, call, moves));
     }
   }
   const Nanos began = context_.env.clock.mono();
   add_leases(follower, call);
   core_.complete_call(follower, call, *view, own_log(), kCallContentBytesMax, began);
   if (!call.throttled) activity_.notify_all();
-  const auto on_progress = [this, follower, &replica] {
-    if (context_.has_failing_disk(replica)) return;
+  const auto on_progress = [this, follower] {
     core_.on_call_progress(follower, context_.env.clock.mono());
   };
   NARAD_CO_TRY(
@@ -203,7 +202,7 @@ Task<Result<bool>> Owner::lacks_stand_ins_for(PartitionReplica follower) {
   co_return co_await lacks_stand_ins();
 }
 
-Task<Result<void>> Owner::add_chunk(const std::string& node, AppendCall& call,
+Task<Result<void>> Owner::add_chunk(const PartitionReplica& replica, AppendCall& call,
                                     seglog::Position from, bool moves) {
   call.chunk = call.throttled && from < log_->view()->end() ? std::nullopt : recent_from(from);
   if (!call.chunk) {
@@ -215,15 +214,15 @@ Task<Result<void>> Owner::add_chunk(const std::string& node, AppendCall& call,
   const std::size_t bytes = call.chunk->bytes.size();
   call.chunk_age_ms = age_ms_of(*call.chunk, context_);
   if (call.throttled) co_await context_.sending.take(bytes);
-  call.keep_free = kept_free_by({node, call.to.disk}, *call.chunk);
+  call.keep_free = kept_free_by(replica, *call.chunk);
   if (moves) move_->copied(bytes);
   context_.stats.bytes_sent += bytes;
   if (call.throttled) context_.stats.catch_up_bytes_sent += bytes;
   co_return ok();
 }
 
-Task<Result<void>> Owner::send_ahead(const std::string& node, ChunkWindow& window, AppendCall& call,
-                                     bool moves) {
+Task<Result<void>> Owner::send_ahead(const PartitionReplica& replica, ChunkWindow& window,
+                                     AppendCall& call, bool moves) {
   // pace_move() applies a move's own limit and its pause, between two ordinary calls.
   const auto is_paced = [&](const Row& row) {
     return !row || (moves && (row->move_rate != 0 || row.view->paused(*row)));
@@ -240,7 +239,7 @@ Task<Result<void>> Owner::send_ahead(const std::string& node, ChunkWindow& windo
                         .keep_free = call.keep_free};
     core_.describe_log(ahead, *log_->view(), own_log());
     co_await window.send(std::move(ahead));
-    NARAD_CO_TRY(co_await add_chunk(node, call, next, moves));
+    NARAD_CO_TRY(co_await add_chunk(replica, call, next, moves));
   }
   co_return ok();
 }
