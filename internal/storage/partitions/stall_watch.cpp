@@ -159,8 +159,11 @@ Task<void> StallWatch::run() {
     detector_.check_invariants();
     // Two ticks take less than the leader's default patience.
     const bool awaited_term = std::exchange(awaited_term_, awaits_term_());
-    if (awaited_term && awaited_term_ && !std::exchange(unheard_, true))
+    if (awaited_term && awaited_term_) unheard_ = Unheard::awaits_term;
+    if (!awaited_term_ && unheard_ == Unheard::awaits_term) {
+      unheard_ = Unheard::catches_up;
       tasks_.spawn("stall watch: unheard", wait_until_heard());
+    }
     publish();
   }
 }
@@ -203,9 +206,8 @@ Task<void> StallWatch::catch_up() {
 }
 
 Task<void> StallWatch::wait_until_heard() {
-  while (awaited_term_) co_await sleep_for(env_, kStallTick);
   co_await wait_for_current_view(env_, metastore_);
-  unheard_ = false;
+  if (unheard_ == Unheard::catches_up) unheard_ = Unheard::no;
 }
 
 bool StallWatch::has_just_ended() const {
