@@ -1,5 +1,6 @@
 #include <gtest/gtest.h>
 
+#include "internal/core/model/disks/room_demand.h"
 #include "internal/core/model/operations/quarantine_reason.h"
 #include "internal/core/model/queues/receipt.h"
 #include "internal/core/model/topics/topic.h"
@@ -58,6 +59,15 @@ TEST(QuarantineNote, ReleasedWords_GiveTheirReason) {
                 "the owner's copy differs: damaged at the owner and intact here: offsets 1 to 2"),
             QuarantineReason::damaged_at_owner);
   EXPECT_EQ(reason_in_note("the owner holds no records"), std::nullopt);
+}
+
+TEST(SpareFollower, KeepsTheRoomOfDeadLettersOrLessThanTheOtherFollowerHas) {
+  constexpr std::uint64_t kMiB = 1U << 20U, kTotal = 100'000 * kMiB;
+  const DiskRoom own{kTotal, 100 * kMiB};
+  EXPECT_EQ(kept_by_spare_follower(own, {kTotal, kTotal / 2}, kMiB), 200 * kMiB);
+  EXPECT_EQ(kept_by_spare_follower(own, {kTotal, 145 * kMiB}, kMiB), 128 * kMiB);
+  EXPECT_EQ(kept_by_spare_follower(own, {kTotal, 10 * kMiB}, kMiB), 0U);
+  EXPECT_LE(kept_by_spare_follower(own, own, kMiB) + kMiB, own.available) << "equally full";
 }
 
 }  // namespace
