@@ -35,6 +35,8 @@ class ConsumerCapture {
     return captured_ && captured_->consumers >= changes.consumers &&
            captured_->cursors >= changes.cursors;
   }
+  // Returns the fan-out cursors of the last successful capture().
+  const std::vector<fanout::FanoutCursor>& cursors() const { return cursors_; }
   // Returns the changes so far.
   delivery::StateChanges changes() const;
   // Makes capture() return a copy even of an empty state. Returns true if another one is then due.

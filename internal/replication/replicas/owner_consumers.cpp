@@ -115,8 +115,15 @@ Task<void> Owner::merge(ConsumerCopy offer) {
   }
   bool news = delivery_->adopt(offer.positions, offer.history);
   const std::vector<ChildLink> links = fanout::links_of(*context_.metastore.view(), id_.topic);
+  // No follower gets a copy during a merge, so an owner that serves must not wait for its disk.
+  const auto is_known = [this](const fanout::FanoutCursor& cursor) {
+    return !withholds_ && std::ranges::any_of(capture_.cursors(), [&](const auto& own) {
+      return own.child == cursor.child && own.epoch == cursor.epoch;
+    });
+  };
   std::erase_if(offer.cursors, [&](const fanout::FanoutCursor& cursor) {
-    return std::ranges::count(links, ChildLink{cursor.child, to_hex16(cursor.epoch)}) == 0;
+    return std::ranges::count(links, ChildLink{cursor.child, to_hex16(cursor.epoch)}) == 0 ||
+           is_known(cursor);
   });
   if (!offer.cursors.empty()) {
     auto job = [&fs = context_.env.fs, directory = log_->directory(), parent = incarnation_,

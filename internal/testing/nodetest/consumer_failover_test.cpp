@@ -326,6 +326,26 @@ TEST_F(ConsumerFailover, Child_GetsEachLaterRecordOnce) {
   EXPECT_EQ(received(child), numbers(2, 7));
 }
 
+TEST_F(ConsumerFailover, CallsFailWhileTheDiskOfAParentHangs_TheFollowersStillGetItsAcks) {
+  attach();
+  produce(2);
+  catch_up();
+  c.sim.run_for(3s);
+  const std::vector<api::LeasedMessage> jobs = lease();
+  c.machine(2).blocking().threads = 0;
+  settle(jobs.at(0), SettleMode::ack);
+  for (int i = 0; i < 200; ++i) {
+    for (const int node : {1, 3}) c.net.reset_connections(c.machine(2).id(), c.machine(node).id());
+    c.sim.run_for(1ms);
+  }
+  c.sim.run_for(1s);
+  settle(jobs.at(1), SettleMode::ack);
+  c.sim.run_for(1500ms);
+  lose_owner();
+  const auto stats = c.on(1, c.broker(1).partition_stats("orders", PartitionId(0))).value();
+  EXPECT_EQ(stats.at(0).consumers->backlog, 0U);
+}
+
 TEST_F(ConsumerFailover, SuccessorRestartedWithALowWatermark_CursorIsNotRewound) {
   const Topic child = attach();
   produce(3);
