@@ -64,13 +64,13 @@ void AgedLeases::on_resumed_all(const LeaseState& stored) {
 std::optional<StoredLeases::Resumed> AgedLeases::on_stored(const StoredLease& lease,
                                                            bool is_final) {
   using std::chrono::milliseconds;
-  // The delivery counts are newer than this replica's own journal, and may hold a backoff. They are
-  // older than a follower's later journal, in which a late extend may continue the last delivery.
+  // The delivery counts are newer than this replica's own journal, and may hold a backoff. Until it
+  // serves, they are older than a follower's later journal, in which a late extend may continue the
+  // last delivery.
   const std::uint32_t ended =
       table_.retry_of(lease.offset).value_or(RetryIndex::Entry()).deliveries;
   const std::uint32_t uncounted = table_.uncounted(lease.offset);
-  const bool is_offered = latest_version() > journal_.version();
-  const bool continues = is_offered && ended + uncounted == lease.deliveries + lease.uncounted;
+  const bool continues = is_collecting() && ended + uncounted == lease.deliveries + lease.uncounted;
   if (!continues && is_outdated(lease, {.deliveries = ended, .uncounted = uncounted}))
     return std::nullopt;
   const UnixMillis now = state_.env.clock.wall_millis();

@@ -102,6 +102,7 @@ class StoredLeases {
   void check_invariants() const;
 
  protected:
+  bool is_collecting() const { return collecting_; }
   // Writes what has become of the table's outdated() leases.
   void write_outdated();
   void write_held(Offset offset);

@@ -139,13 +139,29 @@ TEST_F(LastingLeases, OfferOfAFollower_LeavesTheLeasesThatWereGrantedMeanwhile) 
 TEST_F(LastingLeases, OfferContinuesALeaseThatWasCountedAsEnded_ItIsResumed) {
   config.replicated = true;
   begin(2);
+  delivery->stored_leases().set_collecting(true);
   (void)delivery->adopt({}, {{{Offset(0), 1}, {Offset(1), 2}}, {}});
   DecodedLeases offer{Readability::intact, {}, config.identity, {4, 9}, {}};
   offer.state.leases = {{Offset(0), 0, 41, 1, 60'000}, {Offset(1), 0, 42, 1, 60'000}};
   delivery->stored_leases().take_offer(offer);
+  delivery->stored_leases().set_collecting(false);
   delivery->stored_leases().begin_epoch(5);
   EXPECT_EQ(offsets(2), Numbers{1}) << "a later delivery of the second record has ended";
   EXPECT_EQ(ack({Offset(0), LeaseNonce(41)}), SettleStatus::done);
+}
+
+TEST_F(LastingLeases, OfferArrivesAfterANack_TheLeaseStaysEnded) {
+  config.replicated = true;
+  begin(1);
+  DecodedLeases offer{Readability::intact, {}, config.identity, {4, 9}, {}};
+  offer.state.leases = {{Offset(0), 0, 41, 1, 60'000}};
+  delivery->stored_leases().take_offer(offer);
+  const Lease held{Offset(0), LeaseNonce(41)};
+  ASSERT_EQ(delivery->nack(held), SettleStatus::done);
+  offer.version = {4, 10};
+  delivery->stored_leases().take_offer(offer);
+  delivery->stored_leases().begin_epoch(5);
+  EXPECT_EQ(delivery->stats().in_flight, 0U);
 }
 
 TEST_F(LastingLeases, OfferArrivesAfterTheSeal_TheExpiryOfItsLeaseStillCounts) {
