@@ -49,6 +49,15 @@ TEST_F(CopiedConsumers, SameStateAgain_WritesNothing) {
   EXPECT_TRUE(store());
 }
 
+TEST_F(CopiedConsumers, CountsCannotBeRead_TheOwnersCopyReplacesThem) {
+  ASSERT_TRUE(store());
+  fs.fail_call(sim::FsCall::pread, 1, true, EIO, "consumer.deliveries");
+  EXPECT_TRUE(offer_consumers(fs, directory, topic, Offset(100), UnixMillis(61'000)));
+  EXPECT_TRUE(store());
+  fs.clear_failures();
+  EXPECT_EQ(stored().history.counts.size(), copy.history.counts.size());
+}
+
 class WrittenCopies : public CopiedConsumers {
  protected:
   Result<void> write() {

@@ -72,6 +72,11 @@ Result<LoadedFiles> load_files(FileSystem& fs, const std::string& directory, std
                                Offset hwm, UnixMillis now, const ClockSetback& setback) {
   NARAD_TRY(auto acks, ConsumerFiles::open(fs, directory, identity, hwm));
   NARAD_TRY(auto history, load_history(fs, directory, identity, hwm, now));
+  if (history.read_error) {
+    return history.read_error->with_context(
+        "cannot read the delivery counts (the next request tries again; if the file stays "
+        "unreadable, move it away to reset the counts)");
+  }
   NARAD_TRY(auto leases, load_leases(fs, directory, identity, hwm));
   merge_waits(history, leases.state, setback, now);
   return LoadedFiles{std::move(acks), std::move(history), std::move(leases)};

@@ -36,12 +36,8 @@ Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
   LoadedHistory out;
   const auto bytes = read_file(fs, path, kHistoryFileBytesMax);
   if (!bytes && bytes.error().code() == Errc::not_found) return out;
-  if (!bytes && bytes.error().code() != Errc::too_large) {
-    return bytes.error().with_context(
-        "cannot read the delivery counts (the next request tries again; if the file stays "
-        "unreadable, move it away to reset the counts)");
-  }
   if (!bytes) {
+    if (bytes.error().code() != Errc::too_large) out.read_error = bytes.error();
     out.problem = bytes.error().text();
     return out;
   }

@@ -5,6 +5,7 @@
 // The file is replaced as a whole and is independent of the acks. Everything in it stays true when
 // it is out of date: counts only grow, and a message that was acked once was acked. A missing, old
 // or damaged file therefore lowers counts and shortens delays, and affects no message and no ack.
+#include <optional>
 #include <string>
 
 #include "internal/storage/delivery/consumer_state.h"
@@ -24,10 +25,12 @@ struct LoadedHistory {
   // The same for the delays in the attributes of records. A later entry of either list overrides an
   // earlier one.
   std::vector<std::pair<Offset, std::uint64_t>> undelayed_ms_ago = {};
+  // The cause of `problem`, if the file could not be read. It may still be intact.
+  std::optional<Error> read_error = {};
 };
 
-// Returns the history stored for `identity`, or for any if that is 0. Changes nothing. Fails if
-// the file cannot be read or has an unknown version, but not if it is damaged.
+// Returns the history stored for `identity`, or for any if that is 0. Changes nothing. Fails only
+// for a file with an unknown version, with unavailable.
 Result<LoadedHistory> read_history(FileSystem& fs, const std::string& directory,
                                    std::uint64_t identity, UnixMillis now);
 // The same for the file's only writer. It removes the remains of an interrupted write, and the
