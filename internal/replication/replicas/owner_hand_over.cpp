@@ -75,7 +75,8 @@ Task<Result<void>> Owner::give_to_longer_log(Row row, PartitionReplica successor
   ++open_proposals_;
   const Result<void> given = co_await context_.hand_over(id_, std::move(row), std::move(successor),
                                                          false, "its log is further ahead");
-  if (given || given.error().code() == Errc::unknown_outcome) co_await await_current_view();
+  while (given && current()) co_await context_.changed.wait();
+  if (!given && given.error().code() == Errc::unknown_outcome) co_await await_current_view();
   if (!current()) co_return given;
   if (suspends) resume_serving();
   note_outcome_known();

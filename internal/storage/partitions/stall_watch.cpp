@@ -159,9 +159,9 @@ Task<void> StallWatch::run() {
     detector_.check_invariants();
     // Two ticks take less than the leader's default patience.
     const bool awaited_term = std::exchange(awaited_term_, awaits_term_());
-    if (awaited_term && awaited_term_) unheard_ = Unheard::awaits_term;
-    if (!awaited_term_ && unheard_ == Unheard::awaits_term) {
-      unheard_ = Unheard::catches_up;
+    const bool was_silenced = std::exchange(silenced_, awaited_term && awaited_term_);
+    if (was_silenced && !silenced_) {
+      ++unheard_catch_ups_;
       tasks_.spawn("stall watch: unheard", wait_until_heard());
     }
     publish();
@@ -207,7 +207,7 @@ Task<void> StallWatch::catch_up() {
 
 Task<void> StallWatch::wait_until_heard() {
   co_await wait_for_current_view(env_, metastore_);
-  if (unheard_ == Unheard::catches_up) unheard_ = Unheard::no;
+  --unheard_catch_ups_;
 }
 
 bool StallWatch::has_just_ended() const {

@@ -44,7 +44,7 @@ class StallWatch {
   std::string why_out_of_service() const;
   // Whether a slow write of a new Raft term keeps this node from answering the leader, or has done
   // so and the node is catching up. The leader replaces a silent owner before a stall is found.
-  bool is_unheard() const { return unheard_ != Unheard::no; }
+  bool is_unheard() const { return silenced_ || unheard_catch_ups_ > 0; }
   // Whether a stalled disk has begun to respond again in the last seconds. The other nodes may
   // share its storage, and their reports of the stall are then committed only now, and withdrawn
   // one after the other.
@@ -85,7 +85,8 @@ class StallWatch {
   bool was_stalled_ = false;           // at the last tick
   int catching_up_ = 0;                // running calls of catch_up()
   bool awaited_term_ = false;          // at the last tick
-  enum class Unheard : std::uint8_t { no, awaits_term, catches_up } unheard_ = Unheard::no;
+  bool silenced_ = false;              // at the last two ticks
+  int unheard_catch_ups_ = 0;
   std::atomic<bool> out_of_service_ = false;
   TaskGroup tasks_;
 };
