@@ -3,6 +3,7 @@
 // code with the product. Every time is the simulation's true time.
 #include <chrono>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -132,6 +133,7 @@ struct Job {
   bool may_vanish = false;      // its topic is fanout_only, or its retention is about to end
   std::vector<Moment> moments;
   std::vector<std::string> story;
+  std::shared_ptr<const Job> former = {};  // if a redrive has brought it back
 
   // Whether its lease certainly lasts beyond that time.
   bool is_held(Time at) const { return lease && lease->ends.from - kRounding > at; }

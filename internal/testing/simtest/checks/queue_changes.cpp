@@ -210,7 +210,9 @@ std::int64_t Queue::redriven(const std::vector<std::size_t>& chosen, bool is_who
         if (moment.of == Moment::Of::produce || moment.of == Moment::Of::copy)
           origin.push_back(moment);
       }
+      auto former = std::make_shared<const Job>(source_->jobs_.at(number));
       Job& back = source_->store(job->content, {}, std::move(origin), "redriven");
+      back.former = std::move(former);
       back.rank = rank;
       ++moved;
     }

@@ -75,8 +75,13 @@ Job* Queue::identify(const Sighting& seen, Span span) {
       // A replaced owner may list it where it was before a redrive.
       const bool may_be_stale =
           !seen.state.empty() && judge_.is_covered(breach_of(kPeekIsWhole, *job));
-      broken(may_be_stale ? kPeekIsWhole : kStoredOnce, *job,
-             cat("also at ", seen.place.partition, ':', seen.place.offset));
+      Breach breach = breach_of(may_be_stale ? kPeekIsWhole : kStoredOnce, *job);
+      // An owner that has forgotten the dead letter has the message at both places.
+      if (const Job* former = job->former.get();
+          former != nullptr && (former->place == job->place || former->place == seen.place) &&
+          !judge_.is_covered(breach))
+        breach = breach_of(promise_of_ending(*former), *former);
+      broken(breach, *job, cat("also at ", seen.place.partition, ':', seen.place.offset));
       return nullptr;
     }
     job->note(span.to, cat("carried from offset ", job->place->offset));

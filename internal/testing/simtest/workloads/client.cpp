@@ -165,7 +165,9 @@ Task<Reply> Client::insist(Request request, std::function<bool(const Reply&)> su
   bool unsure = false;
   for (Patience patience(cluster_, kSettlingTime);;) {
     Reply reply = co_await once(request);
-    if (!reply.asks_for_repeat() || (suffices && suffices(reply))) {
+    const bool meets_itself =
+        unsure && reply.text.find("PurgeQueueInProgress") != std::string::npos;
+    if (!meets_itself && (!reply.asks_for_repeat() || (suffices && suffices(reply)))) {
       reply.span.from = began;
       reply.unsure = unsure;
       co_return reply;
