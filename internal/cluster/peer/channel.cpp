@@ -39,10 +39,7 @@ Channel::Waiting::Waiting(std::shared_ptr<Channel> channel, std::string_view tar
   const bool was_crowded = std::exchange(c.crowded_, !c.waiting_.empty());
   c.waiting_.emplace(id_, this);
   was_crowded || c.crowded_ ? c.writer_.send() : c.writer_.send_now();
-  if (until_ < c.next_deadline_) {
-    c.next_deadline_ = until_;
-    c.earlier_.notify_all();
-  }
+  c.wake_by(until_);
 }
 
 Channel::Waiting::~Waiting() {
@@ -60,10 +57,20 @@ bool Channel::tell(std::string_view target, std::string_view body) {
   return true;
 }
 
+void Channel::wake_by(Nanos time) {
+  if (time >= next_deadline_) return;
+  next_deadline_ = time;
+  earlier_.notify_all();
+}
+
 void Channel::end_late_calls() {
   const Nanos now = env_.clock.mono();
+  if (busy_at_ <= now) {
+    busy_at_ = Nanos::max();
+    take_receipt(0);
+  }
   bool silent = false;
-  next_deadline_ = Nanos::max();
+  next_deadline_ = busy_at_;
   for (const auto& [id, call] : waiting_) {
     if (call->until_ > now) {
       next_deadline_ = std::min(next_deadline_, call->until_);
@@ -127,21 +134,14 @@ bool Channel::take_answers() {
   return true;
 }
 
-// Any read may end within a frame. Only if reads keep doing so is the link busy, and the responses
-// to other calls may be queued on it.
+// Any read may end within a frame. Only if that lasts is the link busy with a response, behind
+// which those to other calls may be queued.
 void Channel::note_partial_answer() {
-  const std::string_view rest = reader_.rest();
-  if (rest.empty()) return busy_since_.reset();
-  if (!busy_since_) busy_since_ = heard_at_;
-  if (heard_at_ - *busy_since_ >= kArrivalInterval) {
-    busy_since_ = heard_at_;
-    return take_receipt(0);
-  }
-  if (rest.size() < wire::kAnswerOverhead) return;
-  const auto frame = wire::decode_answer_frame(rest.substr(wire::kFrameLengthBytes));
-  if (const auto own = waiting_.find(frame.value().id); own != waiting_.end()) {
-    own->second->in_transit = true;
-    own->second->ended.notify_all();
+  if (!reader_.has_rest()) {
+    busy_at_ = Nanos::max();
+  } else if (busy_at_ == Nanos::max()) {
+    busy_at_ = heard_at_ + kArrivalInterval;
+    wake_by(busy_at_);
   }
 }
 

@@ -84,6 +84,7 @@ class Channel {
   static Task<void> write(std::shared_ptr<Channel> self);
   // One timer serves all calls, instead of one per call that would almost never fire.
   static Task<void> watch_time(std::shared_ptr<Channel> self);
+  void wake_by(Nanos time);
   void end_late_calls();
   void ping_if_quiet();
   bool take_answers();
@@ -102,8 +103,7 @@ class Channel {
   std::uint64_t last_id_ = 0;
   std::uint64_t receipts_ = 0;
   Nanos used_at_, heard_at_;
-  // Each read since then has ended within a frame. It begins again when the calls are told so.
-  std::optional<Nanos> busy_since_;
+  Nanos busy_at_ = Nanos::max();  // the link counts as busy if a frame stays incomplete until then
   Nanos next_deadline_ = Nanos::max();  // the earliest deadline, at which watch_time() wakes
   Event earlier_;                       // there is an earlier deadline, or the connection has ended
   std::unordered_map<std::uint64_t, Waiting*> waiting_;  // by id

@@ -24,8 +24,8 @@ class FrameReader {
 
   // Returns the next complete frame, without its length prefix. The view is valid until fill().
   std::optional<std::string_view> next();
-  // Returns the bytes that next() has not returned. The view is valid until fill().
-  std::string_view rest() const { return std::string_view(buffer_).substr(begin_, end_ - begin_); }
+  // Whether bytes are left that next() has not returned.
+  bool has_rest() const { return end_ > begin_; }
   // Reads more data. Returns false if the stream has ended or failed, or a frame is too long.
   Task<bool> fill();
 
