@@ -14,6 +14,8 @@ using namespace std::chrono_literals;
 namespace {
 
 constexpr Time kConsumeTime = 700ms;
+// A restarted node needs this long to compare its logs with those of their owners.
+constexpr Time kRejoinTime = 2s;
 
 std::int64_t integer_in(std::string_view text) {
   return parse_number<std::int64_t>(text).value_or(0);
@@ -60,12 +62,14 @@ Sighting Family::sighting_of(const Json& message) {
 }
 
 // A node whose process has ended holds up no consume once its partitions have other owners. An
-// ordered topic also waits for a follower, because it commits its leases.
+// ordered topic also waits for a follower, because it commits its leases. So does an owner that has
+// only just restarted, because that follower may know of later acks.
 void Family::check_latency(Queue& queue, const Reply& reply) {
   const Time since = std::max(reply.span.from, cluster_.has_owners_since(queue.name()));
   if (reply.status == 0 || reply.span.to - since < kConsumeTime || queue.settings().ordered) return;
   unsigned causes = 0;
   for (const Incident& fault : cluster_.judge.incidents) {
+    if (fault.span.to < reply.span.from && fault.span.to >= reply.span.from - kRejoinTime) return;
     if (fault.span.to >= reply.span.from - (fault.cause == kCrash ? 0s : 10s))
       causes |= fault.cause;
   }
