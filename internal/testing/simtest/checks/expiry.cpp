@@ -25,7 +25,9 @@ constexpr Nanos kLeeway = 100ms;
 std::string topic_of_segment(std::string_view path) {
   constexpr std::string_view kTopicsIn = "/topics/";
   const std::size_t at = path.find(kTopicsIn);
-  if (at == path.npos || !path.ends_with(".log")) return {};
+  // Retention does not apply to a quarantined copy.
+  if (at == path.npos || !path.ends_with(".log") || path.find(".quarantine") != path.npos)
+    return {};
   path.remove_prefix(at + kTopicsIn.size());
   return std::string(path.substr(0, path.find('/')));
 }
