@@ -47,8 +47,9 @@ Owner::Owner(Context& context, const std::shared_ptr<storage::OpenPartition>& op
   tasks_.spawn("replica owner: consumer state", capture_consumers());
   begin_collection();
   if (context_.given_away.contains(id_)) {
-    // The successor would not learn of a lease or a settlement.
-    core_.set_handing(Handing::settling);
+    // The successor would not learn of a lease or a settlement, and the change of owner would leave
+    // the outcome of a commit unknown.
+    core_.set_handing(Handing::flushing);
     stored_leases_.seal();
     tasks_.spawn("replica owner: await hand-over", await_hand_over());
   }

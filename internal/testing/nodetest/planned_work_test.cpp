@@ -304,6 +304,34 @@ TEST_F(PlannedWork, TheNewsOfAHandOverIsFasterThanAResponse_TheCopyIsConfirmed) 
   EXPECT_EQ(*unanswered, 0);
 }
 
+TEST_F(PlannedWork, ACopyOpensAPartitionDuringItsHandOver_NoRefusedCopyIsStored) {
+  replicate();
+  produce(1);
+  close_at_owner();
+  for (const int node : {1, 3}) {
+    sim::SimFs& disk = c.machine(node).disk();
+    disk.set_watch([&disk](sim::FsCall, const std::string& path) {
+      disk.faults.sync_latency = path.starts_with("/data/metastore") ? 300ms : 5ms;
+    });
+  }
+  const auto stopped = begin_stop(2);
+  c.sim.run_for(100ms);
+  const auto confirmed = std::make_shared<std::uint64_t>(1);
+  const auto commit = [](dispatch::CommitTarget& target, CommitBatch batch,
+                         std::shared_ptr<std::uint64_t> count) -> Task<void> {
+    if (co_await target.commit({"orders", PartitionId(0)}, std::move(batch))) ++*count;
+  };
+  for (; owner_of(c, parent) == 2; c.sim.run_for(2ms)) {
+    CommitBatch copy{.incarnation = parent.incarnation, .records = {}};
+    copy.records.push_back({Sequence(1), message_for(parent, PartitionId(0), "copy")});
+    auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(1));
+    c.running(1).tasks.spawn("copy", commit(target, std::move(copy), confirmed));
+  }
+  end_stop(2, stopped);
+  c.sim.run_for(10s);
+  EXPECT_EQ(progress(parent).backlog, *confirmed);
+}
+
 TEST_F(PlannedWork, AStoppingOwnerDoesNotKnowWhetherItHasHandedOver_ItConfirmsNoAck) {
   replicate();
   produce(1);
