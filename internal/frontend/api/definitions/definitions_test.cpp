@@ -88,6 +88,12 @@ TEST(Definitions, Import_ChangesWhatTheFileNamesAndKeepsTheRest) {
   EXPECT_TRUE(view->users.contains("bob"));
 }
 
+TEST(Definitions, TopicIsCreatedMeanwhile_TheImportAsksForARepeat) {
+  Defined f;
+  f.broker.refuse_write = Error(Errc::exists, "topic already exists");
+  EXPECT_THAT(f.imported(kDefinitionsFile), AllOf(HasSubstr("503 "), HasSubstr("can be repeated")));
+}
+
 TEST(Definitions, BadFile_ChangesNothingAndItsLineIsNamed) {
   Defined f;
   ASSERT_THAT(f.imported(kDefinitionsFile), HasSubstr("200 "));

@@ -101,10 +101,13 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
   call.target = cat("definitions (", made, ")");
   call.details = importer.report().changes;
   if (done) co_return import_response(importer.report(), false);
-  co_return fail_operation(
-      context, call, "import",
-      done.error().with_text(
-          cat(done.error().text(), "; the import stopped after ", made, ", and can be repeated")));
+  // The rehearsal has passed, so that name was taken meanwhile, perhaps by an earlier attempt.
+  const Error error = done.error().code() == Errc::exists
+                          ? done.error().with_code(Errc::unavailable)
+                          : done.error();
+  co_return fail_operation(context, call, "import",
+                           error.with_text(cat(error.text(), "; the import stopped after ", made,
+                                               ", and can be repeated")));
 }
 
 }  // namespace narad::api
