@@ -7,6 +7,15 @@ namespace narad::node {
 namespace {
 
 constexpr Nanos kPeerGrace = std::chrono::seconds(2);  // for requests of other nodes
+// `narad cluster decommission --wait` asks for the members once a second, perhaps at this node.
+constexpr Nanos kRemovalShown = std::chrono::seconds(2);
+
+Task<void> serve_last_requests(Env& env, broker::Broker& broker, ClientListeners& listeners,
+                               Nanos grace) {
+  co_await sleep_for(env, kRemovalShown);
+  broker.end_waits();
+  co_await listeners.stop(grace);
+}
 
 Task<void> exit_as_removed(Env& env, Task<void> first, std::string why) {
   co_await std::move(first);
@@ -53,10 +62,12 @@ Task<void> Node::Impl::stop() {
 void Node::Impl::leave_cluster(const std::string& why) {
   if (std::exchange(removed, true) || tasks.stopping()) return;
   const Nanos grace = config.http.shutdown_grace;
-  broker->end_waits();
-  tasks.spawn("last requests", exit_as_removed(env, listeners->stop(grace), why));
+  admin->note_removed();
+  tasks.spawn("last requests",
+              exit_as_removed(env, serve_last_requests(env, *broker, *listeners, grace), why));
   // A request that hangs in a file operation cannot be cancelled.
-  tasks.spawn("exit", exit_as_removed(env, sleep_for(env, grace + kPeerGrace), why));
+  tasks.spawn("exit",
+              exit_as_removed(env, sleep_for(env, kRemovalShown + grace + kPeerGrace), why));
 }
 
 // Closes the parts that were opened, in reverse start order.

@@ -67,6 +67,18 @@ TEST(Moves, DEC_2_DEC_4_ADrainedNodeShedsItsPartitionsAndLeaves) {
   EXPECT_TRUE(left.empty()) << left.size() << " of " << load.accepted() << ", " << *left.begin();
 }
 
+TEST(Moves, DecommissionIsAwaitedAtTheLeavingNode_ItReportsTheEnd) {
+  Cluster cluster(4);
+  ASSERT_TRUE(cluster.start()) << cluster.why();
+  const auto leader = cluster.leader();
+  ASSERT_TRUE(leader);
+  const std::size_t leaving = (*leader + 1) % 4;
+  const Ran ran =
+      run_narad(cluster.node(leaving), {"cluster", "decommission", Cluster::id(leaving), "--wait"});
+  EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
+  EXPECT_TRUE(ran.out.ends_with(" has left the cluster\n")) << ran.out;
+}
+
 TEST(Moves, ThreeThousandPartitionsThatWereNeverUsed_LeaveANodeWithinAMinute) {
   Cluster cluster(4);
   ASSERT_TRUE(cluster.start()) << cluster.why();

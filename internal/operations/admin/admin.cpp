@@ -159,6 +159,7 @@ operations::ClusterInfo Admin::cluster_info() const {
   const raftnode::Status status = metastore_.raft_status();
   operations::ClusterInfo info;
   info.leader = status.leader_node;
+  if (is_removed_) info.removed = node_id_;
   for (const raft::Member& member : status.configuration.members()) {
     const bool leads = member.node == status.leader_node;
     info.roles[member.node] = leads                                    ? "leader"

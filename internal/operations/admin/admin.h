@@ -70,6 +70,8 @@ class Admin final : public operations::Admin {
   Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) override;
   Task<std::vector<std::string>> await_members() override { return barrier_.wait(); }
   operations::ClusterInfo cluster_info() const override;
+  // Call when this node has learned of its removal from the cluster.
+  void note_removed() { is_removed_ = true; }
 
   // Cancels the calls to other nodes that are in flight. Idempotent.
   Task<void> stop();
@@ -79,6 +81,7 @@ class Admin final : public operations::Admin {
 
   Env& env_;
   const std::string node_id_;
+  bool is_removed_ = false;
   placement::Operations& operations_;
   metastore::Metastore& metastore_;
   storage::Partitions& partitions_;

@@ -27,6 +27,8 @@ namespace narad::operations {
 struct ClusterInfo {
   std::string leader;                        // node id; empty if no leader is known
   std::map<std::string, std::string> roles;  // by node id: "leader", "voter" or "non-voter"
+  // This node's id, if it has learned of its own removal. Its metadata may still list it.
+  std::string removed = {};
 
   bool is_voter(const std::string& node) const {
     const auto at = roles.find(node);

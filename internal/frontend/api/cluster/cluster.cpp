@@ -216,6 +216,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
   json::Writer w;
   w.begin_object().key("members").begin_array();
   view->members.for_each([&](const std::shared_ptr<const metastore::Member>& m) {
+    if (m->id == info.removed) return;
     const MemberLoad load = loads[m->id];
     w.begin_object()
         .member("id", m->id)
