@@ -29,6 +29,11 @@ class MemberClocks {
  public:
   static constexpr Nanos kReadingAgeMax = std::chrono::seconds(30);
 
+  // A heartbeat has ended by then, so its report is no older.
+  static constexpr std::chrono::milliseconds kReportDelayMax = std::chrono::seconds(5);
+
+  // Sets the leader's own time, with which it compares the first report of each member.
+  void set_own(Nanos steady, UnixMillis wall) { own_ = {steady, wall, std::nullopt}; }
   // Records a member's wall time. `steady` is the leader's monotonic time when the report arrived.
   void heard(const std::string& member, Nanos steady, UnixMillis wall) {
     ahead_[member] = std::chrono::milliseconds(wall.value()) - steady;
@@ -36,10 +41,12 @@ class MemberClocks {
   }
   // The same for a member that doubts its clock.
   void heard_doubted(const std::string& member, Nanos steady, UnixMillis wall) {
-    readings_[member].take(steady, wall);
+    readings_[member].take(steady, wall, own_.at(steady));
   }
   // Records the time that a member has kept since two clocks agreed on it.
-  void heard_confirmed(Nanos steady, UnixMillis time) { confirmed_.take(steady, time); }
+  void heard_confirmed(Nanos steady, UnixMillis time) {
+    confirmed_.take(steady, time, own_.at(steady));
+  }
   // Returns the median of the recent readings, or the two in the middle. A single wrong clock
   // cannot put the true time outside them. A confirmed time decides between the two. Returns
   // nullopt with fewer than two readings.
@@ -80,16 +87,18 @@ class MemberClocks {
       return wall->plus((now - steady) / std::chrono::milliseconds(1));
     }
     // A report that a broken link has held up looks like a step back, but only for a moment.
-    void take(Nanos now, UnixMillis reported) {
+    void take(Nanos now, UnixMillis reported, std::optional<UnixMillis> own) {
       constexpr std::chrono::milliseconds kMoment(500);
-      if (const auto expected = at(now); expected && reported.plus(kMoment.count()) < *expected) {
+      std::optional<UnixMillis> expected = at(now);
+      if (!expected && own && *own <= reported.plus(kReportDelayMax.count())) expected = own;
+      if (expected && reported.plus(kMoment.count()) < *expected) {
         behind_since = behind_since.value_or(now);
         if (now - *behind_since < kMoment) return;
       }
       *this = {now, reported, std::nullopt};
     }
   };
-  Reading confirmed_;
+  Reading own_, confirmed_;
   std::map<std::string, Reading> readings_;
   std::map<std::string, Nanos> ahead_;  // wall minus steady time; includes former members
 };

@@ -51,5 +51,18 @@ TEST(MemberClocks, DelayedReportBesideAWrongClock_DoesNotMoveTheTime) {
   EXPECT_EQ(clocks.bounds(11s).value().earliest, kStart.plus(4000)) << "the clock has stepped back";
 }
 
+TEST(MemberClocks, FirstReportIsSlightlyBehindTheLeader_CountsOnceItIsRepeated) {
+  constexpr UnixMillis kStart(1'000'000'000);
+  MemberClocks clocks;
+  clocks.set_own(0s, kStart);
+  clocks.heard("leader", 0s, kStart);
+  clocks.heard("b", 0s, kStart.plus(-3000));
+  EXPECT_FALSE(clocks.bounds(0s)) << "a slow link may have held it up";
+  clocks.heard("b", 5s, kStart.plus(2000));
+  EXPECT_EQ(clocks.bounds(5s).value().earliest, kStart.plus(2000));
+  clocks.heard("c", 5s, kStart.plus(-60'000));
+  EXPECT_EQ(clocks.bounds(5s).value().latest, kStart.plus(2000)) << "no link is that slow";
+}
+
 }  // namespace
 }  // namespace narad::cluster

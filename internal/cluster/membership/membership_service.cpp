@@ -179,6 +179,7 @@ Task<HeartbeatOutcome> MembershipService::heartbeat(wire::HeartbeatRequest reque
   leadership_.releases[id] = request.member.release;
   leadership_.capacities.erase(id);
   if (!request.capacity.disks.empty()) leadership_.capacities.emplace(id, request.capacity);
+  leadership_.clocks.set_own(env_.clock.boot(), env_.clock.wall_millis());
   if (request.wall.value() != 0) leadership_.clocks.heard(id, env_.clock.boot(), request.wall);
   if (request.doubted_wall.value() != 0)
     leadership_.clocks.heard_doubted(id, env_.clock.boot(), request.doubted_wall);
