@@ -31,6 +31,7 @@ struct FsInode {
   UnixMillis mtime{0}, durable_mtime{0};
   // A file.
   Pages seen, durable;
+  bool unreadable = false;
   std::vector<Write> dirty;
   // A directory: name to inode id, ordered.
   std::map<std::string, std::uint64_t> names, durable_names;

@@ -65,7 +65,7 @@ class SimFile final : public File {
   Result<std::size_t> pread(std::span<std::byte> buffer, std::uint64_t offset) override {
     if (int e = enter(FsCall::pread)) return error("read", e);
     if (offset > kOffsetMax) return error("read", EINVAL);
-    if (fs_.faults_rng_.chance(fs_.faults.eio_read)) {
+    if (fs_.faults_rng_.chance(fs_.faults.eio_read) || inode().unreadable) {
       ++fs_.stats.eio;
       return error("read", EIO);
     }
@@ -336,6 +336,13 @@ bool SimFs::corrupt_below_cache(const std::string& path, std::uint64_t offset, s
   if (!corrupt(path, offset, xor_mask) || image_->resolve(path, place) != 0) return false;
   FsInode& inode = image_->at(place.id);
   if (offset < inode.seen.size()) inode.seen.flip(offset, xor_mask);
+  return true;
+}
+
+bool SimFs::make_unreadable(const std::string& path) {
+  FsPlace place;
+  if (image_->resolve(path, place) != 0 || place.id == 0) return false;
+  image_->at(place.id).unreadable = true;
   return true;
 }
 

@@ -159,6 +159,9 @@ class SimFs final : public FileSystem {
   bool corrupt(const std::string& path, std::uint64_t offset, std::byte xor_mask);
   // Bit rot that the page cache hides until File::drop_cache() or a power cut.
   bool corrupt_below_cache(const std::string& path, std::uint64_t offset, std::byte xor_mask);
+  // Makes every read of the file fail with EIO, but not those of a file that replaces it. Returns
+  // false if it does not exist.
+  bool make_unreadable(const std::string& path);
   // Flips one random bit of a file. Returns its byte offset, or nullopt if the file is empty or
   // missing.
   std::optional<std::uint64_t> flip_bit(const std::string& path);

@@ -728,6 +728,18 @@ TEST(Corrupt, ChangesTheByteInBothViewsAndSurvivesAPowerCut) {
   EXPECT_NE(seen(fs, "/a"), "hdllo");
 }
 
+TEST(MakeUnreadable, FailsReadsUntilTheFileIsReplaced) {
+  SimFs fs(3);
+  put_durably(fs, "/a", "hello");
+  EXPECT_FALSE(fs.make_unreadable("/none"));
+  ASSERT_TRUE(fs.make_unreadable("/a"));
+  fs.power_cycle();
+  EXPECT_FALSE(read_file(fs, "/a", 100));
+  put_durably(fs, "/b", "again");
+  ASSERT_TRUE(fs.rename("/b", "/a"));
+  EXPECT_TRUE(read_file(fs, "/a", 100));
+}
+
 TEST(Latency, OfCallsAndSlowCalls_AddsUpUntilTaken) {
   SimFs fs;
   fs.faults.call_latency = Nanos(10);

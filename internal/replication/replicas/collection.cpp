@@ -3,10 +3,6 @@
 namespace narad::replication {
 namespace {
 
-// Without the acks, the whole partition is delivered again. That is worth a wait for an election or
-// for a follower's restart.
-constexpr int kSilencesForLostState = 20;
-
 // A marker precedes the collection, so the last process may have stopped between the two.
 Knowledge trusted_knowledge(const Collection& c) {
   return c.awaits_restarts && c.knowledge == Knowledge::served ? Knowledge::none : c.knowledge;
@@ -32,6 +28,7 @@ bool is_complete(const Collection& c, Collection::Time silence) {
 Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence) {
   if (trusted_knowledge(c) == Knowledge::none) return Collection::Time::max();
   if (c.is_damaged) return kSilencesForLostState * silence;
+  if (c.missed_last_owner) return silence;
   if (c.knowledge == Knowledge::current || c.one_is_silent) return {};
   // That is enough for one exchange, and adds little to a failover.
   return c.knowledge == Knowledge::followed ? silence / 8 : silence;

@@ -6,6 +6,10 @@
 
 namespace narad::replication {
 
+// Without the acks, the whole partition is delivered again. That is worth a wait for an election or
+// for a follower's restart.
+inline constexpr int kSilencesForLostState = 20;
+
 // What an owner knows about its own consumer state when it opens a partition.
 enum class Knowledge : std::uint8_t {
   none,      // an earlier owner may have served while this process was not running
@@ -19,6 +23,8 @@ struct Collection {
 
   Knowledge knowledge = Knowledge::none;
   bool is_damaged = false;  // its own state
+  // The last owner began no epoch here, so it may have served without sending this node anything.
+  bool missed_last_owner = false;
   // The owner has served since it opened the partition, or decide_takeover() has let it pass a
   // silent member.
   bool may_pass = false;

@@ -1,11 +1,13 @@
 #include "internal/replication/replicas/consumer_copy.h"
 
 #include <algorithm>
+#include <cerrno>
 #include <limits>
 #include <utility>
 
 #include "internal/storage/delivery/history_file.h"
 #include "internal/storage/delivery/journal/due_times.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/fanout_cursors/link_files.h"
 #include "pkg/seglog/retention.h"
@@ -229,6 +231,18 @@ Result<ConsumerOffer> offer_consumers(FileSystem& fs, const std::string& directo
   }
   if (reach_of(stored.copy) == Offset(0)) bytes.clear();
   return ConsumerOffer{std::move(bytes), was_damaged};
+}
+
+std::vector<std::string> unreadable_consumer_files(FileSystem& fs, const std::string& directory) {
+  std::vector<std::string> paths;
+  for (const char* name : {delivery::kSnapshotFileName, delivery::kJournalFileName,
+                           delivery::kHistoryFileName, delivery::kLeasesFileName}) {
+    std::string path = join_path(directory, name);
+    const Result<Bytes> read = read_file(fs, path, std::numeric_limits<std::uint32_t>::max());
+    if (!read && (read.error().os_errno() == EIO || read.error().os_errno() == EACCES))
+      paths.push_back(std::move(path));
+  }
+  return paths;
 }
 
 Result<bool> restore_cursors(FileSystem& fs, const std::string& directory, Incarnation incarnation,

@@ -112,6 +112,10 @@ struct ConsumerOffer {
 Result<ConsumerOffer> offer_consumers(FileSystem& fs, const std::string& directory,
                                       Incarnation incarnation, Offset end, UnixMillis now);
 
+// Returns the paths of the files with acks, delivery counts or leases that exist but cannot be
+// read. Blocking.
+std::vector<std::string> unreadable_consumer_files(FileSystem& fs, const std::string& directory);
+
 enum class Restored : std::uint8_t {
   missing,  // the cursors that the directory lacks, or has only in a damaged file
   later,    // also those that are ahead of its own, which must not be copying

@@ -211,6 +211,8 @@ class Context {
   std::multiset<std::string> departing;
   // The closed partitions whose hand-over is being proposed. `changed` is notified of a removal.
   std::multiset<TopicPartition> given_away;
+  // Their owners have compared logs with this node, but have not begun their epochs here.
+  std::set<TopicPartition> awaiting_marker;
   // The partitions whose owner has withdrawn a tail. Their next epoch begins with a seal.
   std::set<TopicPartition> withdrawn;
   // The partitions that this process has lost without a hand-over, until a successor has sent its

@@ -7,6 +7,7 @@
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/core/model/disks/disk_space.h"
 #include "internal/core/model/feature_level.h"
+#include "internal/replication/replicas/collection.h"
 #include "internal/replication/replicas/follower_expiry.h"
 #include "internal/replication/replicas/replica_files.h"
 #include "internal/storage/datadir/disk_reserve.h"
@@ -270,7 +271,9 @@ bool Followers::reports_space() const {
 Task<Result<ReplicaState>> Followers::state(std::string caller, ReplicaRef ref) {
   NARAD_CO_TRY(const auto lock, co_await admit(caller, ref));
   const auto guard = co_await lock->lock();
-  NARAD_CO_TRY(const auto pin, co_await open(ref));
+  auto opened = co_await open(ref);
+  if (!opened) co_await recover_from(caller, ref, opened.error());
+  NARAD_CO_TRY(const auto pin, std::move(opened));
   std::optional<ReplicaSpace> space;
   if (pin && ref.epoch != RaftIndex(0) && reports_space()) {
     auto job = [&fs = context_.env.fs, directory = (*pin)->directory] {
@@ -282,6 +285,7 @@ Task<Result<ReplicaState>> Followers::state(std::string caller, ReplicaRef ref) 
   if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(ref.id)};
   ReplicaState state = state_now(*pin->shared());
   state.space = space;
+  if (state.last_epoch < ref.epoch) context_.awaiting_marker.insert(ref.id);
   // The caller may be a follower that has restarted, which an idle owner would never call.
   if (!(*pin)->follower() && (*pin)->role && caller != context_.node_id)
     (*pin)->role->call_followers();
@@ -311,13 +315,61 @@ Task<Result<ReplicaState>> Followers::append(std::string caller, AppendCall call
       call.chunk && call.chunk_age_ms != 0 && std::cmp_less(call.chunk_age_ms, now)) {
     call.chunk->modified = UnixMillis(now - static_cast<std::int64_t>(call.chunk_age_ms));
   }
-  NARAD_CO_TRY(auto pin, co_await match(caller, call));
-  if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(call.to.id)};
-  NARAD_CO_TRY(const ReplicaState state, co_await apply(caller, call, std::move(*pin)));
+  Result<ReplicaState> state = co_await match_and_apply(caller, call);
+  if (!state) {
+    co_await recover_from(caller, call.to, state.error());
+    co_return state;
+  }
+  failing_since_.erase(call.to.id);
   guard.release();
   // Each owner waits for this response before it sends more than a few further chunks.
   if (call.throttled) co_await context_.receiving.take(bytes);
   co_return state;
+}
+
+Task<Result<ReplicaState>> Followers::match_and_apply(const std::string& caller, AppendCall& call) {
+  NARAD_CO_TRY(auto pin, co_await match(caller, call));
+  if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(call.to.id)};
+  co_return co_await apply(caller, call, std::move(*pin));
+}
+
+// The error may pass, and the files may have the last acks. Proof: after this long, an owner goes
+// on without them, and sends its own state.
+Task<void> Followers::recover_from(const std::string& caller, const ReplicaRef& ref, Error error) {
+  // A call without an epoch may reach the owner itself.
+  if (ref.epoch == RaftIndex(0) || error.os_errno() == 0 || is_disk_full(error)) co_return;
+  const Nanos now = context_.env.clock.mono();
+  const auto [since, is_first] = failing_since_.try_emplace(ref.id, now);
+  if (is_first) {
+    // Operator: Check the disk. The node replaces consumer state that stays unreadable.
+    NARAD_LOG_WARN(context_.env.log, "a disk error keeps a follower from following its owner",
+                   {"partition", to_string(ref.id)}, {"error", error});
+  }
+  if (now - since->second < kSilencesForLostState * context_.options.silence) co_return;
+  failing_since_.erase(since);
+  const Result<datadir::Disk> disk = usable_disk(context_, ref.disk);
+  if (!disk) co_return;
+  auto find = [&fs = context_.env.fs, directory = datadir::partition_path(disk.value(), ref.id)] {
+    return unreadable_consumer_files(fs, directory);
+  };
+  const auto paths = co_await blocking(context_.env, "follower: find unreadable", std::move(find));
+  if (paths.empty()) co_return;
+  auto may = [this, caller, ref]() -> Result<void> {
+    NARAD_TRY(check(caller, ref));
+    return ok();
+  };
+  auto remove = [paths](FileSystem& fs) -> Result<std::string> {
+    for (const std::string& path : paths) {
+      NARAD_TRY(fs.remove(path));
+    }
+    NARAD_TRY(fs.sync_dir(parent_path(paths.front())));
+    return std::string();
+  };
+  context_.lacking_acks.insert(ref.id);
+  if (!co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(remove)))
+    co_return;
+  NARAD_LOG_INFO(context_.env.log, "removed unreadable consumer state, which the owner sends again",
+                 {"partition", to_string(ref.id)}, {"files", paths.size()});
 }
 
 Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& caller,
@@ -468,6 +520,7 @@ Task<Result<ReplicaState>> Followers::apply(const std::string& caller, AppendCal
   ReplicaState state = state_now(*pin.shared());
   state.matched = true;
   state.leases = std::move(leases);
+  if (state.last_epoch == call.to.epoch) context_.awaiting_marker.erase(call.to.id);
   if (state.last_epoch == call.to.epoch && state.end.offset >= call.committed)
     context_.note_complete(call.to.id, state);
   NARAD_CO_TRY(co_await take_consumers(call, pin, state));

@@ -35,6 +35,7 @@ Knowledge Owner::knowledge_at_open() const {
 
 void Owner::begin_collection() {
   collection_ = {.knowledge = knowledge_at_open(), .is_damaged = lacks_acks_};
+  collection_.missed_last_owner = context_.awaiting_marker.erase(id_) > 0;
   if (const Row row = current()) {
     collection_.one_is_silent = std::ranges::any_of(row->in_sync, [this](const auto& member) {
       return context_.was_silent_recently(member.node);

@@ -286,6 +286,22 @@ TEST_F(ConsumerFailover, DamagedAcks_AreReportedByAComparisonAndRepairedByItOrTh
   }
 }
 
+TEST_F(ConsumerFailover, FollowerCannotReadItsAcks_TheOwnersCopyReplacesThemAfterAWhile) {
+  produce(5);
+  EXPECT_EQ(consume_all(c, 2, parent).size(), 5U);
+  c.sim.run_for(5s);
+  const std::string acks = "/data/topics/orders/p00000/consumer.offset";
+  ASSERT_TRUE(c.machine(3).disk().make_unreadable(acks));
+  restart(3, false);
+  produce(1);
+  c.sim.run_for(15s);
+  EXPECT_THAT(row(parent).in_sync, ::testing::SizeIs(2));
+  EXPECT_TRUE(c.machine(3).disk().seen_bytes(acks)) << "the error might have passed";
+  wait_until([&] { return row(parent).in_sync.size() == 3; });
+  ASSERT_TRUE(move_to(c, parent, 3));
+  EXPECT_EQ(deliveries(), (Counts{{5, 1}}));
+}
+
 Task<void> compare_replicas(Node& node) {
   const TopicPartition id{"orders", PartitionId(0)};
   (void)co_await node.replicas().compare(id, "");

@@ -96,9 +96,47 @@ class PlannedWork : public QueueTest {
     wait_until([&] { return owner_of(c, parent) != 2; });
     c.sim.run_for(10s);
   }
+  // Makes the followers' syncs take `metadata` in their metastores, and `other` elsewhere.
+  void slow_down_followers(Nanos metadata, Nanos other) {
+    for (const int node : {1, 3}) {
+      sim::SimFs& disk = c.machine(node).disk();
+      disk.set_watch([=, &disk](sim::FsCall, const std::string& path) {
+        disk.faults.sync_latency = path.starts_with("/data/metastore") ? metadata : other;
+      });
+    }
+  }
+  // Begins to commit one record from that node. Its outcome is added to `outcomes`.
+  void send_copy(int node) {
+    const auto commit = [](dispatch::CommitTarget& target, CommitBatch batch,
+                           std::shared_ptr<std::vector<Result<void>>> out) -> Task<void> {
+      auto outcome = co_await target.commit({"orders", PartitionId(0)}, std::move(batch));
+      out->push_back(outcome ? ok() : Result<void>(outcome.error()));
+    };
+    CommitBatch copy{.incarnation = parent.incarnation, .records = {}};
+    copy.records.push_back({Sequence(1), message_for(parent, PartitionId(0), "copy")});
+    auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(node));
+    c.running(node).tasks.spawn("copy", commit(target, std::move(copy), outcomes));
+  }
+  // Node 1 gets a record that node 3 lacks. Node 3 takes over, and waits for node 2 to answer.
+  void give_node_3_a_shorter_log() {
+    c.net.block(c.machine(2).id(), c.machine(3).id());
+    ASSERT_TRUE(c.on(2, c.broker(2).produce_batch({message_for(parent, PartitionId(0), "last")})));
+    c.sim.run_for(100ms);
+    metastore::ReplicaChange change =
+        metastore::unchanged_replicas({parent.name, PartitionId(0)}, row(parent));
+    change.owner = *std::ranges::find(change.replicas, "n3", &PartitionReplica::node);
+    ASSERT_TRUE(
+        c.on(1, c.running(1).node.metastore().propose(metastore::ChangeReplicas{{change}})));
+    wait_until([&] {
+      return c.broker(3).view()->assignment("orders", PartitionId(0))->owner_node == "n3";
+    });
+  }
   void begin_move() {
     ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"orders", PartitionId(0)}, "n3", {}})));
   }
+
+  const std::shared_ptr<std::vector<Result<void>>> outcomes =
+      std::make_shared<std::vector<Result<void>>>();
 };
 
 TEST_F(PlannedWork, NodesStopInTurn_TheOthersWaitForTheLastOwnerAndNameIt) {
@@ -285,63 +323,34 @@ TEST_F(PlannedWork, TheNewsOfAHandOverIsFasterThanAResponse_TheCopyIsConfirmed) 
   c.sim.run_for(5s);
   ASSERT_THAT(take(parent), SizeIs(1));  // the hand-over waits for its ack, and commits meanwhile
   c.net.set_link(c.machine(3).id(), c.machine(sender).id(), {.latency_min = 100ms});
-  const auto unanswered = std::make_shared<int>(0);
-  const auto commit = [](dispatch::CommitTarget& target, CommitBatch batch,
-                         std::shared_ptr<int> count) -> Task<void> {
-    const auto outcome = co_await target.commit({"orders", PartitionId(0)}, std::move(batch));
-    if (!outcome && outcome.error().code() == Errc::unreachable) ++*count;
-  };
   const std::string to = cat('n', follower);
   ASSERT_TRUE(c.on(follower, c.admin(follower).start_move({{"orders", PartitionId(0)}, to, {}})));
-  for (int i = 0; i < 100; ++i, c.sim.run_for(20ms)) {
-    CommitBatch copy{.incarnation = parent.incarnation, .records = {}};
-    copy.records.push_back({Sequence(1), message_for(parent, PartitionId(0), "copy")});
-    auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(sender));
-    c.running(sender).tasks.spawn("copy", commit(target, std::move(copy), unanswered));
-  }
+  for (int i = 0; i < 100; ++i, c.sim.run_for(20ms)) send_copy(sender);
   c.sim.run_for(2s);
   EXPECT_EQ(owner_of(c, parent), follower);
-  EXPECT_EQ(*unanswered, 0);
+  for (const Result<void>& outcome : *outcomes)
+    EXPECT_TRUE(outcome || outcome.error().code() != Errc::unreachable);
 }
 
 TEST_F(PlannedWork, ACopyOpensAPartitionDuringItsHandOver_NoRefusedCopyIsStored) {
   replicate();
   produce(1);
   close_at_owner();
-  for (const int node : {1, 3}) {
-    sim::SimFs& disk = c.machine(node).disk();
-    disk.set_watch([&disk](sim::FsCall, const std::string& path) {
-      disk.faults.sync_latency = path.starts_with("/data/metastore") ? 300ms : 5ms;
-    });
-  }
+  slow_down_followers(300ms, 5ms);
   const auto stopped = begin_stop(2);
   c.sim.run_for(100ms);
-  const auto confirmed = std::make_shared<std::uint64_t>(1);
-  const auto commit = [](dispatch::CommitTarget& target, CommitBatch batch,
-                         std::shared_ptr<std::uint64_t> count) -> Task<void> {
-    if (co_await target.commit({"orders", PartitionId(0)}, std::move(batch))) ++*count;
-  };
-  for (; owner_of(c, parent) == 2; c.sim.run_for(2ms)) {
-    CommitBatch copy{.incarnation = parent.incarnation, .records = {}};
-    copy.records.push_back({Sequence(1), message_for(parent, PartitionId(0), "copy")});
-    auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(1));
-    c.running(1).tasks.spawn("copy", commit(target, std::move(copy), confirmed));
-  }
+  for (; owner_of(c, parent) == 2; c.sim.run_for(2ms)) send_copy(1);
   end_stop(2, stopped);
   c.sim.run_for(10s);
-  EXPECT_EQ(progress(parent).backlog, *confirmed);
+  const auto confirmed = std::ranges::count_if(*outcomes, &Result<void>::has_value);
+  EXPECT_EQ(progress(parent).backlog, 1U + static_cast<std::uint64_t>(confirmed));
 }
 
 TEST_F(PlannedWork, AStoppingOwnerDoesNotKnowWhetherItHasHandedOver_ItConfirmsNoAck) {
   replicate();
   produce(1);
   const api::LeasedMessage job = take(parent).at(0);
-  for (const int node : {1, 3}) {
-    sim::SimFs& disk = c.machine(node).disk();
-    disk.set_watch([&disk](sim::FsCall, const std::string& path) {
-      disk.faults.sync_latency = path.starts_with("/data/metastore") ? 3s : 0s;
-    });
-  }
+  slow_down_followers(3s, 0s);
   const auto stopped = begin_stop(2);
   c.sim.run_for(2200ms);
   ASSERT_FALSE(*stopped);
@@ -358,22 +367,26 @@ TEST_F(PlannedWork, AMoveMeetsAHandOverToALongerLog_TheAcksOfTheOwnerHold) {
   produce(2);
   const std::vector<api::LeasedMessage> jobs = take(parent);
   c.sim.run_for(3s);
-  // Node 1 gets a record that node 3 lacks. Node 3 takes over, and waits for node 2 to answer.
-  c.net.block(c.machine(2).id(), c.machine(3).id());
-  ASSERT_TRUE(c.on(2, c.broker(2).produce_batch({message_for(parent, PartitionId(0), "last")})));
-  c.sim.run_for(100ms);
-  metastore::ReplicaChange change =
-      metastore::unchanged_replicas({parent.name, PartitionId(0)}, row(parent));
-  change.owner = *std::ranges::find(change.replicas, "n3", &PartitionReplica::node);
-  ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(metastore::ChangeReplicas{{change}})));
-  wait_until(
-      [&] { return c.broker(3).view()->assignment("orders", PartitionId(0))->owner_node == "n3"; });
+  give_node_3_a_shorter_log();
   ASSERT_TRUE(ack(3, jobs.at(1)));
   ASSERT_TRUE(c.on(1, c.admin(1).start_move({{"orders", PartitionId(0)}, "n1", {}})));
   wait_until([&] { return owner_of(c, parent) != 3; });
   c.net.heal();
   c.sim.run_for(10s);
   EXPECT_EQ(progress(parent).in_flight, 1U);
+}
+
+TEST_F(PlannedWork, ADistantOwnerHandsOverToALongerLog_ItsSuccessorWaitsForItsLeases) {
+  replicate();
+  produce(2);
+  c.sim.run_for(3s);
+  give_node_3_a_shorter_log();
+  const std::vector<api::LeasedMessage> jobs = consume_once(c, 3, parent).value();
+  ASSERT_THAT(jobs, SizeIs(2));
+  c.net.set_link(c.machine(3).id(), c.machine(1).id(), {.latency_min = 250ms});
+  c.net.set_link(c.machine(3).id(), c.machine(2).id(), {.latency_min = 250ms});
+  wait_until([&] { return owner_of(c, parent) != 3; });
+  EXPECT_TRUE(ack(1, jobs.at(0)));
 }
 
 TEST_F(PlannedWork, AMoveOfOneCopyMeetsACopyToAChild_TheChildHasItOnce) {
