@@ -101,7 +101,8 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
   call.target = cat("definitions (", made, ")");
   call.details = importer.report().changes;
   if (done) co_return import_response(importer.report(), false);
-  // The rehearsal has passed, so that name was taken meanwhile, perhaps by an earlier attempt.
+  // The rehearsal has passed, so another request has created that topic or user since, perhaps an
+  // earlier attempt of this import. A repeat takes that into account.
   const Error error = done.error().code() == Errc::exists
                           ? done.error().with_code(Errc::unavailable)
                           : done.error();

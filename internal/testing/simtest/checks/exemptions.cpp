@@ -122,6 +122,10 @@ Time end_of_unawareness(const Incident& fault, std::span<const Incident> inciden
 bool has_struck(const BreachRule& rule, const Incident& fault, const Breach& breach,
                 std::span<const Incident> incidents) {
   if ((fault.cause & rule.causes) == 0) return false;
+  // A later owner has ended the message's lease, whatever the crash had left behind.
+  if (fault.cause == kCrash && breach.promise == kNoUnknownLease &&
+      breach.given_back_at > fault.span.from)
+    return false;
   const Time end =
       rule.roles == kFormerOwner ? end_of_unawareness(fault, incidents) : fault.span.to;
   const std::optional<Time> owned_until = last_time_as_owner(fault, breach.home);
@@ -130,7 +134,11 @@ bool has_struck(const BreachRule& rule, const Incident& fault, const Breach& bre
     if (intersect(breach.path, fault.replicated)) roles |= kReplicaOnPath;
     if (intersect(breach.path, fault.needing)) roles |= kNeededOnPath;
     if (owned_until) roles |= kFormerOwner;
-    if (owned_until && moment.span.from - kChangeOfOwner <= *owned_until) roles |= kOwner;
+    // A process that has ended confirms nothing, so another owner has confirmed that change.
+    const bool is_too_late =
+        fault.cause == kCrash && moment.of == change && moment.span.from > fault.span.from;
+    if (owned_until && moment.span.from - kChangeOfOwner <= *owned_until && !is_too_late)
+      roles |= kOwner;
     return (roles & rule.roles) != 0;
   };
   return std::ranges::any_of(breach.moments, [&](const Moment& moment) {

@@ -81,6 +81,7 @@ struct Breach {
   PartitionSet home = {};                    // where it may lie
   PartitionSet path = {};                    // those, and where it may have come from
   std::vector<Moment> moments = {};
+  Time given_back_at{0};  // see Job
 };
 
 // A rule applies if a fault with one of its causes has struck a node in one of its roles, near a

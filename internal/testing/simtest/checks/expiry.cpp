@@ -2,6 +2,7 @@
 // with the settings of its node's clocks.
 #include <algorithm>
 
+#include "internal/storage/datadir/names.h"
 #include "internal/testing/simtest/faults/padding.h"
 #include "internal/testing/simtest/world/parts.h"
 #include "pkg/seglog/hwm.h"
@@ -25,11 +26,12 @@ constexpr Nanos kLeeway = 100ms;
 std::string topic_of_segment(std::string_view path) {
   constexpr std::string_view kTopicsIn = "/topics/";
   const std::size_t at = path.find(kTopicsIn);
-  // Retention does not apply to a quarantined copy.
-  if (at == path.npos || !path.ends_with(".log") || path.find(".quarantine") != path.npos)
-    return {};
+  if (at == path.npos || !path.ends_with(".log")) return {};
   path.remove_prefix(at + kTopicsIn.size());
-  return std::string(path.substr(0, path.find('/')));
+  const std::size_t end = path.find('/');
+  // Retention does not apply to a quarantined copy.
+  if (path.find(datadir::kQuarantineName, end) != path.npos) return {};
+  return std::string(path.substr(0, end));
 }
 
 // Returns how far the machine's clock is ahead of the time that its node uses.

@@ -124,6 +124,7 @@ struct Job {
   Ending ending = Ending::none;
   std::optional<Place> place = {};
   Time seen_at = Time::max();   // when its place became known
+  Time given_back_at{0};        // when the last confirmed nack, release or reject began
   bool has_reason = false;      // a worker has given one
   bool changed_unseen = false;  // before its place was known, so a duplicate can pass for it
   bool may_be_carried = false;  // to another offset, because it waits long

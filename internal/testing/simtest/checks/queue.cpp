@@ -322,6 +322,7 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
       breach.path[queue->name_] = UINT64_MAX;
   }
   breach.moments = job.moments;
+  breach.given_back_at = job.given_back_at;
   // A message is on its way until it is seen, and the rest of its batch until an outage has ended.
   for (Moment& moment : breach.moments) {
     if (moment.of != Moment::Of::copy && moment.of != Moment::Of::produce) continue;

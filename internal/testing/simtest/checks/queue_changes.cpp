@@ -70,6 +70,8 @@ void Queue::settled(Job& job, const Settlement& how, const Response& response) {
     lose_track(job.content.number, !is_ack && !job.may_vanish);
   } else if (response.status == 204 || response.unsure) {
     if (response.status == 204 && !how.late) note_held_lease(job);
+    if (response.status == 204 && !is_ack && how.mode != "extend")
+      job.given_back_at = response.span.from;
     apply(job, how, response);
   } else if (!has_lapsed) {
     broken(kLeaseHolds, job, response.text);

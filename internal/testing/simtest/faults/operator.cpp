@@ -368,7 +368,27 @@ Task<void> Operator::crash(std::vector<int> nodes, Kill how) {
   co_await await_ready(nodes);
 }
 
-Task<void> Operator::kill() { return crash({node_}, Kill::process_exit); }
+// A distant successor lacks the last lease entries, and serves before it has those of the others.
+Task<void> Operator::kill() {
+  const std::vector<int> nodes{node_};
+  if (is_over_ || cluster_.joined().size() < 3 || sim::Rng(random_).below(3) != 0)
+    co_return co_await crash(nodes, Kill::process_exit);
+  const int distant = other();
+  const std::size_t slowness = cluster_.begin_incident(kHarmless, {distant});
+  const sim::Link link{.latency_min = 1ms * random_.range(70, 100)};
+  for (const int node : cluster_.joined()) {
+    if (node == distant) continue;
+    cluster_.net.set_link(distant, node, link);
+    cluster_.net.set_link(node, distant, link);
+  }
+  cluster_.net.block(node_, distant);
+  co_await client_.wait(1ms * random_.range(300, 600));
+  cluster_.net.reset_connections(node_, distant);
+  cluster_.net.unblock(node_, distant);
+  co_await crash(nodes, Kill::process_exit);
+  cluster_.net.clear_links();
+  cluster_.end_incident(slowness);
+}
 
 Task<void> Operator::cut_power() { return crash({node_}, Kill::power_cut); }
 

@@ -132,8 +132,8 @@ Task<void> Operator::lose_disk() {
   co_await return_damaged();
 }
 
-// One bit flips in each file with acks, delivery counts or leases. An idle replica may stay
-// damaged, so no other node loses anything afterwards.
+// One bit flips in each file with acks, delivery counts or leases, or those files become
+// unreadable. An idle replica may stay damaged, so no other node loses anything afterwards.
 Task<void> Operator::rot_consumer_state() {
   if (!cluster_.rotted.empty()) co_return;
   co_await await_in_sync();
@@ -141,10 +141,12 @@ Task<void> Operator::rot_consumer_state() {
   sim::SimFs& disk = cluster_.machine(node_).disk();
   cluster_.machine(node_).kill_soon(Kill::power_cut);
   co_await client_.wait(1ms);
+  const bool fails_reads = sim::Rng(random_).below(2) == 0;
   for (const std::string& path : disk.all_paths()) {
     const std::uint64_t size = disk.seen_size(path);
-    if (path.find("/consumer.") != std::string::npos && size > 0 &&
-        disk.corrupt(path, random_.below(size), std::byte{1} << random_.below(8)))
+    if (path.find("/consumer.") == std::string::npos || size == 0) continue;
+    if (fails_reads ? disk.make_unreadable(path)
+                    : disk.corrupt(path, random_.below(size), std::byte{1} << random_.below(8)))
       cluster_.rotted.insert(parent_path(path));
   }
   co_await return_damaged();

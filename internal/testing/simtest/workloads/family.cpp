@@ -21,7 +21,7 @@ std::span<const Family::Operation> Family::operations() {
        true},
       {"consume", 120, &Family::consume, {"GET /consume", "POST /consume"}, true},
       {"settle", 220, &Family::settle, {"POST /ack"}, true},
-      {"settle_batch", 20, &Family::settle_batch, {"POST /ack:batch"}},
+      {"settle_batch", 20, &Family::settle_batch, {"POST /ack:batch"}, false, 12},
       {"crowd", 20, &Family::crowd, {}},
       {"compete", 15, &Family::compete, {}, false, 0},
       {"share_limit", 15, &Family::share_limit, {}, false, 0},

@@ -88,7 +88,7 @@ Task<void> Family::settle_batch(Queue& queue) {
   std::vector<Job*> jobs = queue.open();
   std::erase_if(jobs,
                 [this](const Job* job) { return !job->lease || job->lease->sqs || chance(20); });
-  Settlement how{uses("nack", 30) ? "nack" : "ack"};
+  Settlement how{uses("nack", 60) ? "nack" : "ack"};
   co_await settle_many(queue, std::move(jobs), std::move(how));
 }
 
