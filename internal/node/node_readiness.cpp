@@ -32,6 +32,7 @@ std::string Node::Impl::why_not_for_consumers() const {
 std::string Node::Impl::why_unfit() const {
   // No owner accepts commits from a replaced node, and no decommission would wait for its WAL.
   if (replaced()) return cat("node id ", node_id(), " is now registered to another data directory");
+  if (removed) return cat("node ", node_id(), " was removed from its cluster");
   if (std::string why = why_out_of_service(); !why.empty()) return why;
   return storage ? storage->data_dir_lost() : std::string();
 }
