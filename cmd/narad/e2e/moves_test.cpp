@@ -73,8 +73,8 @@ TEST(Moves, DecommissionIsAwaitedAtTheLeavingNode_ItReportsTheEnd) {
   const auto leader = cluster.leader();
   ASSERT_TRUE(leader);
   const std::size_t leaving = (*leader + 1) % 4;
-  const Ran ran =
-      run_narad(cluster.node(leaving), {"cluster", "decommission", Cluster::id(leaving), "--wait"});
+  const Ran ran = run({narad_binary(), "cluster", "decommission", Cluster::id(leaving), "--wait",
+                       "--server", cat("http://127.0.0.1:", cluster.node(leaving).port())});
   EXPECT_EQ(ran.exit.code, 0) << ran.out << ran.err;
   EXPECT_TRUE(ran.out.ends_with(" has left the cluster\n")) << ran.out;
 }

@@ -320,7 +320,7 @@ Task<Result<ReplicaState>> Followers::append(std::string caller, AppendCall call
     co_await recover_from(caller, call.to, state.error());
     co_return state;
   }
-  failing_since_.erase(call.to.id);
+  failing_.erase(call.to.id);
   guard.release();
   // Each owner waits for this response before it sends more than a few further chunks.
   if (call.throttled) co_await context_.receiving.take(bytes);
@@ -333,20 +333,30 @@ Task<Result<ReplicaState>> Followers::match_and_apply(const std::string& caller,
   co_return co_await apply(caller, call, std::move(*pin));
 }
 
-// The error may pass, and the files may have the last acks. Proof: after this long, an owner goes
-// on without them, and sends its own state.
+// Proof: the in-sync set has gone on without this replica, so no owner waits for its state. The
+// wait still lets the owner merge that state if the error passes.
 Task<void> Followers::recover_from(const std::string& caller, const ReplicaRef& ref, Error error) {
   // A call without an epoch may reach the owner itself.
   if (ref.epoch == RaftIndex(0) || error.os_errno() == 0 || is_disk_full(error)) co_return;
   const Nanos now = context_.env.clock.mono();
-  const auto [since, is_first] = failing_since_.try_emplace(ref.id, now);
-  if (is_first) {
-    // Operator: Check the disk. The node replaces consumer state that stays unreadable.
+  const Nanos patience = kSilencesForLostState * context_.options.silence;
+  auto failing = failing_.find(ref.id);
+  if (failing == failing_.end() || now - failing->second.last >= patience) {
+    failing = failing_.insert_or_assign(ref.id, Failing{now, now}).first;
+    // Operator: Check the disk. Once the replica has been out of sync for 30 seconds, the node
+    // replaces unreadable acks and leases with the owner's copy.
     NARAD_LOG_WARN(context_.env.log, "a disk error keeps a follower from following its owner",
                    {"partition", to_string(ref.id)}, {"error", error});
   }
-  if (now - since->second < kSilencesForLostState * context_.options.silence) co_return;
-  failing_since_.erase(since);
+  auto may = [this, caller, ref]() -> Result<void> {
+    NARAD_TRY(const Row row, check(caller, ref));
+    if (!row->is_in_sync({context_.node_id, ref.disk})) return ok();
+    return Error(Errc::conflict, "the replica is in sync");
+  };
+  failing->second.last = now;
+  if (!may()) failing->second.since = now;
+  if (now - failing->second.since < patience) co_return;
+  failing_.erase(failing);
   const Result<datadir::Disk> disk = usable_disk(context_, ref.disk);
   if (!disk) co_return;
   auto find = [&fs = context_.env.fs, directory = datadir::partition_path(disk.value(), ref.id)] {
@@ -354,10 +364,6 @@ Task<void> Followers::recover_from(const std::string& caller, const ReplicaRef& 
   };
   const auto paths = co_await blocking(context_.env, "follower: find unreadable", std::move(find));
   if (paths.empty()) co_return;
-  auto may = [this, caller, ref]() -> Result<void> {
-    NARAD_TRY(check(caller, ref));
-    return ok();
-  };
   auto remove = [paths](FileSystem& fs) -> Result<std::string> {
     for (const std::string& path : paths) {
       NARAD_TRY(fs.remove(path));
@@ -368,7 +374,8 @@ Task<void> Followers::recover_from(const std::string& caller, const ReplicaRef& 
   context_.lacking_acks.insert(ref.id);
   if (!co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(remove)))
     co_return;
-  NARAD_LOG_INFO(context_.env.log, "removed unreadable consumer state, which the owner sends again",
+  // Operator: Check the disk. Acks that only this replica had are lost.
+  NARAD_LOG_WARN(context_.env.log, "removed unreadable consumer state, which the owner sends again",
                  {"partition", to_string(ref.id)}, {"files", paths.size()});
 }
 

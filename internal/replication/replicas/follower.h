@@ -126,12 +126,17 @@ class Followers {
   Task<Result<void>> take_consumers(AppendCall& call, const storage::Pin& pin, ReplicaState& state);
   Task<Result<ReplicaState>> apply(const std::string& caller, AppendCall& call, storage::Pin pin);
   Task<Result<ReplicaState>> match_and_apply(const std::string& caller, AppendCall& call);
-  // Call with the error of a call from the owner. If disk errors last, it removes the consumer
-  // files that cannot be read, so that the owner's copy can replace them.
+  // Call with the error of a call from the owner. If disk errors last while the replica is out of
+  // sync, it removes the consumer files that cannot be read, so that the owner's copy can replace
+  // them.
   Task<void> recover_from(const std::string& caller, const ReplicaRef& ref, Error error);
 
   Context& context_;
-  std::map<TopicPartition, Nanos> failing_since_;  // until an append succeeds
+  struct Failing {
+    Nanos since;  // the first disk error, or the last one while the replica was in sync
+    Nanos last;
+  };
+  std::map<TopicPartition, Failing> failing_;  // until an append succeeds
   std::map<TopicPartition, std::shared_ptr<Mutex>> locks_;
   std::size_t forget_at_ = 1024;
 };

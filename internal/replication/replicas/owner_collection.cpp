@@ -146,7 +146,7 @@ std::optional<Error> Owner::why_consumers_wait() const {
 
 std::string Owner::remedy_for_silence() const {
   return cat("start it, or if it is lost for good, run narad cluster promote-replica ", id_.topic,
-             ' ', id_.partition);
+             ' ', id_.partition, "; if it is running, narad cluster explain shows its error");
 }
 
 Task<void> Owner::await_serving() {

@@ -302,6 +302,24 @@ TEST_F(ConsumerFailover, FollowerCannotReadItsAcks_TheOwnersCopyReplacesThemAfte
   EXPECT_EQ(deliveries(), (Counts{{5, 1}}));
 }
 
+TEST_F(ConsumerFailover, NoReplicaCanReadItsAcks_TheyAreKept) {
+  produce(5);
+  EXPECT_EQ(consume_all(c, 2, parent).size(), 5U);
+  c.sim.run_for(5s);
+  for (const int node : {1, 2, 3}) c.machine(node).kill(sim::Machine::Kill::process_exit);
+  for (const int node : {1, 2, 3}) {
+    c.machine(node).disk().fail_call(sim::FsCall::pread, 1, true, EIO, "consumer.offset");
+    c.machine(node).boot();
+  }
+  for (int i = 0; i < 20; ++i) {
+    c.sim.run_for(5s);
+    if (const auto got = consume_once(c, 1, parent)) EXPECT_TRUE(got.value().empty());
+  }
+  for (const int node : {1, 2, 3}) c.machine(node).disk().clear_failures();
+  c.sim.run_for(30s);
+  EXPECT_EQ(deliveries(), Counts());
+}
+
 Task<void> compare_replicas(Node& node) {
   const TopicPartition id{"orders", PartitionId(0)};
   (void)co_await node.replicas().compare(id, "");

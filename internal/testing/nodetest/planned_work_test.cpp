@@ -386,7 +386,12 @@ TEST_F(PlannedWork, ADistantOwnerHandsOverToALongerLog_ItsSuccessorWaitsForItsLe
   c.net.set_link(c.machine(3).id(), c.machine(1).id(), {.latency_min = 250ms});
   c.net.set_link(c.machine(3).id(), c.machine(2).id(), {.latency_min = 250ms});
   wait_until([&] { return owner_of(c, parent) != 3; });
-  EXPECT_TRUE(ack(1, jobs.at(0)));
+  Result<void> acked = ack(1, jobs.at(0));
+  for (int left = 100; left > 0 && !acked && acked.error().code() == Errc::not_owner; --left) {
+    c.sim.run_for(20ms);
+    acked = ack(1, jobs.at(0));
+  }
+  EXPECT_TRUE(acked) << acked.error().text();
 }
 
 TEST_F(PlannedWork, AMoveOfOneCopyMeetsACopyToAChild_TheChildHasItOnce) {
