@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "internal/core/model/disks/disk_fault.h"
 #include "internal/core/model/topics/replica_moves.h"
 #include "internal/replication/replicas/owner.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -58,7 +59,7 @@ std::uint64_t Owner::kept_free_by(const PartitionReplica& follower,
   const auto works = [&](const PartitionReplica& replica) {
     const metastore::Member* member = row.view->members.find(replica.node);
     return member != nullptr && member->status == metastore::MemberStatus::alive &&
-           member->fault_of(replica.disk).empty() && !is_failing(replica);
+           !disk_fault::refuses(member->fault_of(replica.disk)) && !is_failing(replica);
   };
   std::vector<std::uint64_t> kept;  // by the follower that would take its place
   for (const PartitionReplica& member : row->in_sync) {

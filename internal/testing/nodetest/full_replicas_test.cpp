@@ -151,6 +151,8 @@ TEST_F(FullReplicas, FollowersFillUpFirst_KeepTheRoomThatFreeingNeeds) {
 TEST_F(FullReplicas, FollowerThatIsNotNeeded_KeepsRoomForARedriveAndUsesItWhenItIsNeeded) {
   begin_with_reserves({});
   leave_free(1, kReplicaDiskBytes / 16);
+  leave_free(3, kReplicaDiskBytes / 11);  // nearly full, but it can take node 1's place
+  c.sim.run_for(20s);
   const auto in_sync = [&] {
     return c.broker(2).view()->assignment("orders", PartitionId(0))->in_sync.size();
   };
