@@ -295,7 +295,7 @@ TEST_F(ConsumerFailover, FollowerCannotReadItsAcks_TheOwnersCopyReplacesThemAfte
   restart(3, false);
   produce(1);
   c.sim.run_for(15s);
-  EXPECT_THAT(row(parent).in_sync, ::testing::SizeIs(2));
+  EXPECT_EQ(row(parent).in_sync.size(), 2U);
   EXPECT_TRUE(c.machine(3).disk().seen_bytes(acks)) << "the error might have passed";
   wait_until([&] { return row(parent).in_sync.size() == 3; });
   ASSERT_TRUE(move_to(c, parent, 3));
