@@ -619,6 +619,7 @@ void Node::Impl::open_admin() {
   copies->start(*broker);
   parts.copies = copies.get();
   parts.promote = std::bind_front(&MoveParts::promote, moves.get());
+  parts.is_removed = [this] { return removed; };
   admin = std::make_unique<admin::Admin>(env, node_id(), std::move(parts));
 }
 

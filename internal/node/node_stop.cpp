@@ -62,7 +62,6 @@ Task<void> Node::Impl::stop() {
 void Node::Impl::leave_cluster(const std::string& why) {
   if (std::exchange(removed, true) || tasks.stopping()) return;
   const Nanos grace = config.http.shutdown_grace;
-  admin->note_removed();
   tasks.spawn("last requests",
               exit_as_removed(env, serve_last_requests(env, *broker, *listeners, grace), why));
   // A request that hangs in a file operation cannot be cancelled.

@@ -18,6 +18,7 @@ Admin::Admin(Env& env, std::string node_id, Parts parts)
       peers_(parts.peers),
       own_quarantine_(std::move(parts.own_quarantine)),
       promote_(std::move(parts.promote)),
+      is_removed_(std::move(parts.is_removed)),
       reports_(env, parts.peers, node_id_, std::move(parts.own_moves)),
       quarantine_(env, [this](std::string node, Nanos deadline) {
         return quarantine_of(std::move(node), deadline);
@@ -159,7 +160,7 @@ operations::ClusterInfo Admin::cluster_info() const {
   const raftnode::Status status = metastore_.raft_status();
   operations::ClusterInfo info;
   info.leader = status.leader_node;
-  if (is_removed_) info.removed = node_id_;
+  if (is_removed_()) info.removed = node_id_;
   for (const raft::Member& member : status.configuration.members()) {
     const bool leads = member.node == status.leader_node;
     info.roles[member.node] = leads                                    ? "leader"

@@ -36,6 +36,8 @@ class Admin final : public operations::Admin {
     // Passes a promotion request to the destination of the move.
     std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote = {};
     peer::Caller* peers = nullptr;  // null on a node without peers
+    // Whether this node has learned of its removal from the cluster.
+    std::function<bool()> is_removed = {};
   };
   Admin(Env& env, std::string node_id, Parts parts);
 
@@ -70,8 +72,6 @@ class Admin final : public operations::Admin {
   Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) override;
   Task<std::vector<std::string>> await_members() override { return barrier_.wait(); }
   operations::ClusterInfo cluster_info() const override;
-  // Call when this node has learned of its removal from the cluster.
-  void note_removed() { is_removed_ = true; }
 
   // Cancels the calls to other nodes that are in flight. Idempotent.
   Task<void> stop();
@@ -81,7 +81,6 @@ class Admin final : public operations::Admin {
 
   Env& env_;
   const std::string node_id_;
-  bool is_removed_ = false;
   placement::Operations& operations_;
   metastore::Metastore& metastore_;
   storage::Partitions& partitions_;
@@ -90,6 +89,7 @@ class Admin final : public operations::Admin {
   const std::function<Task<Result<QuarantinedCopies>>()> own_quarantine_;
   Resets resets_{env_, metastore_, partitions_, peers_};
   const std::function<Task<Result<wire::Promotion>>(wire::PromoteRequest)> promote_;
+  const std::function<bool()> is_removed_;
   moves::host::MoveReportCollector reports_;
   peer::AskAll<QuarantinedCopies> quarantine_;
   MemberBarrier barrier_{env_, node_id_, metastore_, peers_};

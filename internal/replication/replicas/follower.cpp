@@ -225,6 +225,9 @@ Task<Result<std::shared_ptr<Mutex>>> Followers::admit(const std::string& caller,
   NARAD_CO_TRY(check(caller, ref));
   if (locks_.size() >= forget_at_) {
     std::erase_if(locks_, [](const auto& item) { return item.second.use_count() == 1; });
+    const Nanos since =
+        context_.env.clock.mono() - kSilencesForLostState * context_.options.silence;
+    std::erase_if(failing_, [since](const auto& item) { return item.second.last <= since; });
     forget_at_ = std::max(forget_at_, 2 * locks_.size());
   }
   std::shared_ptr<Mutex>& lock = locks_[ref.id];
@@ -343,8 +346,9 @@ Task<void> Followers::recover_from(const std::string& caller, const ReplicaRef& 
   auto failing = failing_.find(ref.id);
   if (failing == failing_.end() || now - failing->second.last >= patience) {
     failing = failing_.insert_or_assign(ref.id, Failing{now, now}).first;
-    // Operator: Check the disk. Once the replica has been out of sync for 30 seconds, the node
-    // replaces unreadable acks and leases with the owner's copy.
+    // Operator: Check the disk. Once the replica has been out of sync for 20 times
+    // `replication.failover_after`, the node replaces unreadable acks and leases with the owner's
+    // copy.
     NARAD_LOG_WARN(context_.env.log, "a disk error keeps a follower from following its owner",
                    {"partition", to_string(ref.id)}, {"error", error});
   }
@@ -371,6 +375,7 @@ Task<void> Followers::recover_from(const std::string& caller, const ReplicaRef& 
     NARAD_TRY(fs.sync_dir(parent_path(paths.front())));
     return std::string();
   };
+  // This comes first, because a removal that fails may have removed some of the files.
   context_.lacking_acks.insert(ref.id);
   if (!co_await context_.partitions.with_closed(ref.id, std::move(may), std::move(remove)))
     co_return;
