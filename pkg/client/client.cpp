@@ -307,6 +307,18 @@ Task<Result<client::TopicInfo>> Client::topic(std::string name) {
   co_return client::decode_topic(std::move(body));
 }
 
+Task<Result<client::TopicInfo>> Client::topic_settings(std::string name) {
+  auto found = co_await topic(name);
+  if (found || found.error().has(client::kNoResponse)) co_return found;
+  const Errc code = found.error().code();
+  if (code != Errc::unavailable && code != Errc::not_owner && code != Errc::internal)
+    co_return found;
+  NARAD_CO_TRY(const auto all, co_await all_topics());
+  const auto listed = std::ranges::find(all, name, &client::TopicInfo::name);
+  if (listed == all.end()) co_return found;
+  co_return *listed;
+}
+
 Task<Result<std::string>> Client::topic_json(std::string name) {
   http::ClientRequest request = request_of(Method::get, topic_target(name), {}, {});
   request.headers.add(kClientHeader, options_.name);

@@ -150,6 +150,9 @@ class Client {
   // Returns the topic with its partitions. A partition whose owner is down is not available(); an
   // older server fails the whole call instead.
   Task<Result<client::TopicInfo>> topic(std::string name);
+  // Like topic(), but it also succeeds while an owner cannot open one of the partitions. The result
+  // then comes from the list of topics, which has no statistics and no schema.
+  Task<Result<client::TopicInfo>> topic_settings(std::string name);
   // Like topic(), but returns the server's JSON text.
   Task<Result<std::string>> topic_json(std::string name);
   // Returns the versions of the topic's schema, oldest first.

@@ -147,21 +147,11 @@ std::vector<client::BatchRecord> batch_records(std::span<const salvage::Record> 
   return records;
 }
 
-// Reading one topic fails while one of its partitions has lost its files, and a list does not.
-Task<Result<client::TopicInfo>> find_topic(Session& session, std::string name) {
-  auto topic = co_await session.client.topic(name);
-  if (topic || !salvage::is_temporary(topic.error())) co_return topic;
-  NARAD_CO_TRY(const auto all, co_await session.client.all_topics());
-  const auto listed = std::ranges::find(all, name, &client::TopicInfo::name);
-  if (listed == all.end()) co_return topic;
-  co_return *listed;
-}
-
 }  // namespace
 
 Task<std::optional<std::string>> identify_topic(Session& session, SalvageReport& report) {
   for (Retries retries; !interrupt_requested();) {
-    const auto topic = co_await find_topic(session, report.destination);
+    const auto topic = co_await session.client.topic_settings(report.destination);
     if (topic) {
       report.may_have_window = topic.value().deduplication_window_ms > 0;
       co_return topic.value().id;

@@ -75,6 +75,11 @@ Task<Result<client::TopicInfo>> BrokerNodes::topic() {
   co_return judged(node, co_await nodes_[node].server->client().topic(topic_));
 }
 
+Task<Result<client::TopicInfo>> BrokerNodes::settings() {
+  const std::size_t node = current_;
+  co_return judged(node, co_await nodes_[node].server->client().topic_settings(topic_));
+}
+
 Task<Result<std::vector<client::Received>>> BrokerNodes::consume(client::ConsumeOptions options) {
   const std::size_t node = current_;
   std::uint32_t unavailable = 0;

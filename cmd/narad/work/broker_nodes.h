@@ -19,6 +19,7 @@ class BrokerNodes final : public JobSource {
   BrokerNodes(Env& env, std::string topic) : env_(env), topic_(std::move(topic)) {}
 
   Task<Result<client::TopicInfo>> topic() override;
+  Task<Result<client::TopicInfo>> settings() override;
   Task<Result<std::vector<client::Received>>> consume(client::ConsumeOptions options) override;
   Task<Result<void>> settle(client::AckMode mode, std::string handle, client::SettleOptions options,
                             Nanos timeout) override;

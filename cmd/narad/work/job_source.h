@@ -15,6 +15,8 @@ class JobSource {
 
   virtual ~JobSource() = default;
   virtual Task<Result<client::TopicInfo>> topic() = 0;
+  // The topic, perhaps without its statistics. A partition that cannot be opened does not fail it.
+  virtual Task<Result<client::TopicInfo>> settings() = 0;
   virtual Task<Result<std::vector<client::Received>>> consume(client::ConsumeOptions options) = 0;
   // Fails with gone if the lease has ended.
   virtual Task<Result<void>> settle(client::AckMode mode, std::string handle,

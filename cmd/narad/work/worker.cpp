@@ -101,7 +101,7 @@ Task<Result<void>> Worker::run() {
 
 Task<Result<void>> Worker::read_topic() {
   while (!stop_at_) {
-    const auto topic = co_await source_.topic();
+    const auto topic = co_await source_.settings();
     if (!topic) {
       NARAD_CO_TRY(co_await outlast(topic.error()));
       continue;

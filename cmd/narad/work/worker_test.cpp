@@ -56,6 +56,7 @@ class QueueModel final : public JobSource, public JobRunner {
         is_outdated ? 0 : std::ranges::count(jobs, false, &ModelJob::is_settled);
     co_return info;
   }
+  Task<Result<client::TopicInfo>> settings() override { return topic(); }
 
   Task<Result<std::vector<client::Received>>> consume(client::ConsumeOptions options) override {
     EXPECT_TRUE(options.max == 1 || !ordered);
