@@ -400,6 +400,27 @@ TEST(SqsNodes, EmptyQueueWithOneSilentOwner_HasItsSettingsButNoCounts) {
       "ServiceUnavailable");
 }
 
+TEST(SqsNodes, QueueWithAnUnreadablePartition_HasItsSettings) {
+  SqsCluster c(39, [](Config& config) { config.topic.default_replication_factor = 1; });
+  ASSERT_EQ(c.native(1, http::Method::post, "/v1/topics", R"({"name":"q","partitions":3})").status,
+            201);
+  for (int p = 0; p < 3; ++p) {
+    ASSERT_EQ(
+        c.native(1, http::Method::post, cat("/v1/topics/q/produce?partition=", p), "m").status,
+        202);
+  }
+  c.sim.run_for(2s);
+  c.machine(3).kill(sim::Machine::Kill::process_exit);
+  c.machine(3).disk().fail_call(sim::FsCall::pread, 1, true, EIO, "topics/q/p0");
+  c.machine(3).boot();
+  c.sim.run_for(10s);
+  EXPECT_THAT(c.sqs(1, "GetQueueAttributes", R"("AttributeNames":["All"])").body,
+              HasSubstr("VisibilityTimeout"));
+  EXPECT_EQ(
+      c.sqs(1, "GetQueueAttributes", R"("AttributeNames":["ApproximateNumberOfMessages"])").code(),
+      "ServiceUnavailable");
+}
+
 TEST(SqsNodes, RequestWithoutItsOwnSignature_ChangesNothing) {
   SqsCluster c;
   ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");

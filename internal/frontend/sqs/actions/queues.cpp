@@ -140,12 +140,13 @@ Task<Result<void>> add_counts(Call& call, TextMap& attributes, bool is_named) {
   const std::vector<broker::PartitionStat> none;
   const auto counts =
       call.shared.counts.count(*queue, stats ? stats.value() : none, call.context.env.clock.mono());
-  if (!counts && !stats) co_return stats.error();
-  // Clients ask for all attributes to read the settings, which one silent owner must not prevent.
+  // Clients ask for all attributes to read the settings, which one partition must not prevent.
   const auto has_responded = [](const broker::PartitionStat& stat) {
     return stat.consumers.has_value();
   };
-  if (!counts && !is_named && std::ranges::any_of(stats.value(), has_responded)) co_return ok();
+  if (!counts && !is_named && (!stats || std::ranges::any_of(stats.value(), has_responded)))
+    co_return ok();
+  if (!counts && !stats) co_return stats.error();
   if (!counts)
     co_return Error(Errc::unavailable,
                     "a partition of the queue has not reported its messages; try again");
