@@ -16,9 +16,12 @@ bool passes_silent(const Collection& c) {
 
 bool is_complete(const Collection& c, Collection::Time silence) {
   if (c.in_epoch && c.has_all) return true;
-  const bool is_patient = c.age < kSilencesForLostState * silence;
-  if (c.is_damaged && is_patient) return false;
-  if (!passes_silent(c)) return c.all_answer && (c.is_hindered || (!is_patient && c.has_leader));
+  if (c.is_damaged && c.age < kSilencesForLostState * silence) return false;
+  if (!passes_silent(c)) {
+    const int silences = c.is_hindered ? 1 : kSilencesForLostState;
+    return c.all_answer && c.all_answered_for >= silences * silence &&
+           (c.is_hindered || c.has_leader);
+  }
   // The wait must end: commits may be refused until a follower is admitted, which needs the
   // journal of leases.
   if (c.in_epoch) return c.has_working || c.epoch_age >= 2 * silence;
@@ -37,7 +40,7 @@ Collection::Time wait_of_consumers(const Collection& c, Collection::Time silence
 bool expects_silent_members(const Collection& c) { return c.awaits_restarts && !passes_silent(c); }
 
 bool keeps_failing_members(const Collection& c, Collection::Time silence) {
-  return !passes_silent(c) && !c.is_hindered && (c.awaits_restarts || c.epoch_age < silence);
+  return !passes_silent(c) && (c.epoch_age < silence || (c.awaits_restarts && !c.is_hindered));
 }
 
 }  // namespace narad::replication

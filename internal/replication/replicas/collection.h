@@ -39,7 +39,8 @@ struct Collection {
 
   bool refuses_commits = false;
   bool has_leader = true;
-  bool all_answer = false;     // when they were last asked for their logs
+  bool all_answer = false;   // when they were last asked for their logs
+  Time all_answered_for{0};  // in total. A member that returns has had no time to offer its state.
   bool one_is_silent = false;  // it has just failed to answer for any partition
   bool is_hindered = false;    // a disk keeps a running member from offering its state
 };

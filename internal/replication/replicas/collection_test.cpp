@@ -25,8 +25,11 @@ TEST(Collection, ARestartedReplica_KeepsAFailingMemberEarlyInItsEpoch) {
   EXPECT_TRUE(
       keeps_failing_members({.awaits_restarts = true, .epoch_age = 9s}, kCollectionSilence));
   EXPECT_TRUE(keeps_failing_members({.epoch_age = 1s}, kCollectionSilence));
-  for (const Collection& c : {Collection{.epoch_age = 2s}, Collection{.is_hindered = true},
-                              Collection{.knowledge = Knowledge::followed}})
+  EXPECT_TRUE(keeps_failing_members({.epoch_age = 1s, .is_hindered = true}, kCollectionSilence));
+  for (const Collection& c :
+       {Collection{.epoch_age = 2s},
+        Collection{.awaits_restarts = true, .epoch_age = 2s, .is_hindered = true},
+        Collection{.knowledge = Knowledge::followed}})
     EXPECT_FALSE(keeps_failing_members(c, kCollectionSilence));
 }
 
@@ -42,10 +45,15 @@ TEST(Collection, AfterAnOrderlyStop_OnlyAnOwnerThatHasSeenItsLogCompletePassesAS
 }
 
 TEST(Collection, AllMembersRun_AFullDiskDoesNotStopConsumersButASlowEpochDoes) {
-  EXPECT_TRUE(ends({.all_answer = true, .is_hindered = true}));
-  EXPECT_FALSE(ends({.age = 10s, .refuses_commits = true, .all_answer = true}));
-  EXPECT_TRUE(ends({.age = 32s, .all_answer = true}));
-  EXPECT_FALSE(ends({.age = 32s, .has_leader = false, .all_answer = true}));
+  EXPECT_TRUE(ends({.all_answer = true, .all_answered_for = 2s, .is_hindered = true}));
+  EXPECT_FALSE(ends({.refuses_commits = true, .all_answer = true, .all_answered_for = 10s}));
+  EXPECT_TRUE(ends({.all_answer = true, .all_answered_for = 32s}));
+  EXPECT_FALSE(ends({.has_leader = false, .all_answer = true, .all_answered_for = 32s}));
+}
+
+TEST(Collection, TheLastMemberHasJustReturned_ItGetsTimeToOfferItsState) {
+  EXPECT_FALSE(ends({.age = 1h, .all_answer = true}));
+  EXPECT_FALSE(ends({.age = 1h, .all_answer = true, .is_hindered = true}));
 }
 
 TEST(Collection, AnOwnerThatKnowsTheState_PassesASilentMember) {

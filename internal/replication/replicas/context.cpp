@@ -144,6 +144,7 @@ void Context::prune() {
   std::erase_if(replaced, is_elsewhere);
   std::erase_if(lacking_acks, is_elsewhere);
   std::erase_if(awaiting_marker, is_elsewhere);
+  std::erase_if(interrupted, [&](const auto& item) { return is_elsewhere(item.first); });
   const Nanos since = env.clock.mono() - kFailureMemory;
   std::erase_if(failed_at_, [&](const auto& item) { return item.second < since; });
 }

@@ -13,6 +13,7 @@
 #include "internal/cluster/metastore/replica_commands.h"
 #include "internal/cluster/metastore/selection.h"
 #include "internal/cluster/peer/peers.h"
+#include "internal/replication/replicas/collection.h"
 #include "internal/replication/replicas/divergence.h"
 #include "internal/replication/replicas/hang_watch.h"
 #include "internal/replication/replicas/in_sync.h"
@@ -213,6 +214,14 @@ class Context {
   std::multiset<TopicPartition> given_away;
   // Their owners have compared logs with this node, but have not begun their epochs here.
   std::set<TopicPartition> awaiting_marker;
+  // The collections that a closing has interrupted. The next opening under that ownership goes on
+  // from there, because its marker would suggest that it has served.
+  struct Interrupted {
+    Incarnation incarnation;
+    RaftIndex ownership;
+    Collection collection;
+  };
+  std::map<TopicPartition, Interrupted> interrupted;
   // The partitions whose owner has withdrawn a tail. Their next epoch begins with a seal.
   std::set<TopicPartition> withdrawn;
   // The partitions that this process has lost without a hand-over, until a successor has sent its

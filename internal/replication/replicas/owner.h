@@ -253,6 +253,7 @@ class Owner final : public storage::ReplicaRole,
 
   Collection collection_;                 // what collection_now() cannot read elsewhere
   std::vector<PartitionReplica> silent_;  // when the members were last asked for their logs
+  Nanos answers_noted_at_{0};
   Nanos led_since_{0};
   bool withholds_ = false;  // leases and settlements, until it has collected
   bool is_stuck_ = false;   // requests need not wait for that

@@ -36,6 +36,12 @@ Knowledge Owner::knowledge_at_open() const {
 void Owner::begin_collection() {
   collection_ = {.knowledge = knowledge_at_open(), .is_damaged = lacks_acks_};
   collection_.missed_last_owner = context_.awaiting_marker.erase(id_) > 0;
+  if (const auto last = context_.interrupted.extract(id_);
+      last && last.mapped().incarnation == incarnation_ && last.mapped().ownership == ownership_) {
+    collection_.knowledge = last.mapped().collection.knowledge;
+    collection_.missed_last_owner = last.mapped().collection.missed_last_owner;
+    collection_.may_pass = last.mapped().collection.may_pass;
+  }
   if (const Row row = current()) {
     collection_.one_is_silent = std::ranges::any_of(row->in_sync, [this](const auto& member) {
       return context_.was_silent_recently(member.node);
@@ -48,6 +54,9 @@ void Owner::begin_collection() {
 }
 
 void Owner::note_answers(const std::vector<MemberAnswer>& others) {
+  const Nanos now = context_.env.clock.mono();
+  const Nanos before = std::exchange(answers_noted_at_, now);
+  if (collection_.all_answer) collection_.all_answered_for += now - before;
   silent_.clear();
   collection_.is_hindered = false;
   for (const MemberAnswer& other : others) {
@@ -64,6 +73,7 @@ Collection Owner::collection_now(const Row& row, Nanos began) const {
   c.may_pass = c.may_pass || !withholds_ || awaits_promotion(*row);
   c.awaits_restarts = awaits_restarts(context_, row);
   c.age = now - began;
+  if (c.all_answer) c.all_answered_for += now - answers_noted_at_;
   c.in_epoch = core_.epoch().has_value();
   c.epoch_age = now - led_since_;
   c.has_working = core_.consumers_gathered(*row, OwnerCore::Members::working);

@@ -74,6 +74,11 @@ class PlannedWork : public QueueTest {
     stop_in_order(owner);
     return jobs;
   }
+  void expect_no_delivery_for(Nanos time) {
+    for (const Nanos end = c.sim.now() + time; c.sim.now() < end; c.sim.run_for(20ms)) {
+      if (const auto got = consume_once(c, 1, parent)) ASSERT_THAT(got.value(), IsEmpty());
+    }
+  }
   void expect_only(const std::vector<api::LeasedMessage>& running) {
     EXPECT_THAT(take(parent), IsEmpty());
     EXPECT_EQ(progress(parent).in_flight, running.size());
@@ -153,6 +158,29 @@ TEST_F(PlannedWork, NodesStopInTurn_TheOthersWaitForTheLastOwnerAndNameIt) {
   EXPECT_EQ(ack(1, running.front()).error().code(), Errc::unavailable);
 
   boot({2});
+  expect_only(running);
+}
+
+TEST_F(PlannedWork, NodesStopInTurn_AfterALongWaitTheOthersStillTakeTheLastOwnersState) {
+  const std::vector<api::LeasedMessage> running = stop_in_turn();
+  boot({1, 3});
+  c.sim.run_for(1min);
+  c.net.set_link(c.machine(1).id(), c.machine(2).id(), {.latency_min = 50ms});
+  c.machine(2).boot();
+  expect_no_delivery_for(10s);
+  expect_only(running);
+}
+
+TEST_F(PlannedWork, TheLastOwnerCannotReadItsLeasesForAWhile_TheOthersWaitForThem) {
+  const std::vector<api::LeasedMessage> running = stop_in_turn();
+  c.machine(2).disk().fail_call(sim::FsCall::pread, 1, true, EIO, "consumer.");
+  c.net.set_link(c.machine(1).id(), c.machine(2).id(), {.latency_min = 50ms});
+  c.net.set_link(c.machine(3).id(), c.machine(2).id(), {.latency_min = 50ms});
+  for (const int node : {1, 2, 3}) c.machine(node).boot();
+  wait_until([&] { return c.ready(1) && c.ready(2) && c.ready(3); });
+  expect_no_delivery_for(3s);
+  c.machine(2).disk().clear_failures();
+  expect_no_delivery_for(10s);
   expect_only(running);
 }
 
@@ -392,6 +420,22 @@ TEST_F(PlannedWork, ADistantOwnerHandsOverToALongerLog_ItsSuccessorWaitsForItsLe
     acked = ack(1, jobs.at(0));
   }
   EXPECT_TRUE(acked) << acked.error().text();
+}
+
+TEST_F(PlannedWork, APartitionClosesWhileItsOwnerCollects_TheNextOpeningWaitsToo) {
+  const std::vector<api::LeasedMessage> running = stop_in_turn();
+  boot({1, 3});
+  c.net.set_link(c.machine(1).id(), c.machine(2).id(), {.latency_min = 100ms});
+  const TopicPartition id{parent.name, PartitionId(0)};
+  storage::Partitions& partitions = c.running(1).node.partitions();
+  const auto markers = [&] { return partitions.find_open(id)->log->view()->markers->size(); };
+  const std::size_t before = markers();
+  c.machine(2).boot();
+  while (markers() == before) c.sim.run_for(5ms);
+  const auto nothing = [](FileSystem&) -> Result<std::string> { return std::string(); };
+  ASSERT_TRUE(c.on(1, partitions.with_closed(id, [] { return ok(); }, nothing)));
+  expect_no_delivery_for(10s);
+  expect_only(running);
 }
 
 TEST_F(PlannedWork, AMoveOfOneCopyMeetsACopyToAChild_TheChildHasItOnce) {
