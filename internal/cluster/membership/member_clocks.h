@@ -31,6 +31,8 @@ class MemberClocks {
 
   // A heartbeat has ended by then, so its report is no older.
   static constexpr std::chrono::milliseconds kReportDelayMax = std::chrono::seconds(5);
+  // How long a member's earlier reading outweighs reports that may only be late.
+  static constexpr Nanos kSmallStepLasts = std::chrono::seconds(20);
 
   // Sets the leader's own time, with which it compares the first report of each member.
   void set_own(Nanos steady, UnixMillis wall) { own_ = {steady, wall, std::nullopt}; }
@@ -86,14 +88,18 @@ class MemberClocks {
       if (!wall || now - steady > kReadingAgeMax) return std::nullopt;
       return wall->plus((now - steady) / std::chrono::milliseconds(1));
     }
-    // A report that a broken link has held up looks like a step back, but only for a moment.
+    // A report that a link has held up looks like a step back, so a step must last to count.
     void take(Nanos now, UnixMillis reported, std::optional<UnixMillis> own) {
       constexpr std::chrono::milliseconds kMoment(500);
+      const auto may_be_late = [reported](std::optional<UnixMillis> time) {
+        return time && *time <= reported.plus(kReportDelayMax.count());
+      };
       std::optional<UnixMillis> expected = at(now);
-      if (!expected && own && *own <= reported.plus(kReportDelayMax.count())) expected = own;
+      const Nanos patience = may_be_late(expected) ? kSmallStepLasts : Nanos(kMoment);
+      if (!expected && may_be_late(own)) expected = own;
       if (expected && reported.plus(kMoment.count()) < *expected) {
         behind_since = behind_since.value_or(now);
-        if (now - *behind_since < kMoment) return;
+        if (now - *behind_since < patience) return;
       }
       *this = {now, reported, std::nullopt};
     }

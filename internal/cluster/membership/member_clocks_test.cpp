@@ -51,6 +51,19 @@ TEST(MemberClocks, DelayedReportBesideAWrongClock_DoesNotMoveTheTime) {
   EXPECT_EQ(clocks.bounds(11s).value().earliest, kStart.plus(4000)) << "the clock has stepped back";
 }
 
+TEST(MemberClocks, SeveralReportsOfTwoMembersAreLate_TheTimeStaysUntilThatHasLasted) {
+  constexpr UnixMillis kStart(1'000'000'000);
+  MemberClocks clocks;
+  for (const char* member : {"a", "b", "c"}) clocks.heard(member, 0s, kStart);
+  for (int second = 5; second <= 25; second += 5) {
+    const std::chrono::seconds now(second);
+    const UnixMillis time = kStart.plus(second * 1000L);
+    clocks.heard("a", now, time);
+    for (const char* member : {"b", "c"}) clocks.heard(member, now, time.plus(-3000));
+    EXPECT_EQ(clocks.bounds(now).value().earliest, second < 25 ? time : time.plus(-3000)) << second;
+  }
+}
+
 TEST(MemberClocks, FirstReportIsSlightlyBehindTheLeader_CountsOnceItIsRepeated) {
   constexpr UnixMillis kStart(1'000'000'000);
   MemberClocks clocks;
