@@ -182,6 +182,21 @@ TEST_F(WorkerProcess, ReaderOfTheOutputExits_EndsTheWorkerAndUsesNoDelivery) {
   EXPECT_THAT(ran.err, AllOf(HasSubstr("released: the reader"), Not(HasSubstr("nacked"))));
 }
 
+TEST_F(WorkerProcess, OnePartitionCannotBeOpened_TheOthersAreWorkedOnAndTheDoctorNamesIt) {
+  output_of("for p in 0 1 2; do narad pub jobs --partition $p $p; done");
+  ASSERT_TRUE(soon([&] { return std::ranges::count(peek(), '\n') == 3; }));
+  cluster_.node(0).kill9();
+  output_of(cat("cd ", cluster_.directory(),
+                "/*/topics/jobs/p00000; rm -f consumer.offset; mkdir consumer.offset"));
+  ASSERT_TRUE(cluster_.start()) << cluster_.why();
+  const auto worker = start_worker("--count 2", "echo $(cat) >>finished");
+  ASSERT_EQ(exit_of(*worker), 0) << worker->err();
+  EXPECT_EQ(output_of("sort finished | xargs"), "1 2\n");
+  EXPECT_THAT(sh("narad topic info jobs").err, HasSubstr("consumer.offset"));
+  EXPECT_THAT(sh("narad cluster doctor -o text").out,
+              AllOf(HasSubstr("critical partitions_offline"), HasSubstr("jobs/0")));
+}
+
 TEST_F(WorkerProcess, AmbiguousFlags_AreRefused) {
   EXPECT_THAT(sh("narad work jobs echo --name x").err, HasSubstr("put -- before the command"));
   EXPECT_THAT(sh("narad topic discard jobs --contains a --contains b -y").err,

@@ -43,7 +43,13 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
     {"consumers:",
      {Severity::critical, "partitions_offline",
       "Consumers wait for a node that may have later messages, leases or acks.",
-      "Start that node. If it is lost for good, go on with narad cluster promote-replica --all."}},
+      "Start that node. If it is running, narad cluster explain TOPIC PARTITION shows its error. "
+      "If it is lost for good, go on with narad cluster promote-replica --all."}},
+    {"unreadable:",
+     {Severity::critical, "partitions_offline",
+      "Owners cannot open the files of partitions, so those cannot be consumed.",
+      "Check the disk, and make the files readable for the node's user. See the manual's page on "
+      "recovery."}},
     {"dispatch:",
      {Severity::warning, "dispatch_behind", "Accepted messages do not reach their partitions.",
       "Start or repair the owners of those partitions, or free space on their replicas' disks."}},

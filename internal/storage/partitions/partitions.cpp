@@ -393,6 +393,10 @@ Task<Result<Pin>> Partitions::open_now_or_wait(TopicPartition id, Incarnation in
   auto files = co_await open_files(id, row, slot, guard, std::move(followed));
   --opening_;
   missing_.erase(id);
+  unreadable_.erase(id);
+  if (!files && !following && files.error().os_errno() != 0 && !is_disk_full(files.error()) &&
+      !is_data_missing(files.error()))
+    unreadable_.emplace(id, FailedOpen{row, env_.clock.mono(), std::string(files.error().text())});
   if (!files && row.replicated()) {
     if (!following && host_ != nullptr) host_->owner_cannot_open(id, files.error());
     co_return as_unavailable(files.error());
@@ -740,6 +744,8 @@ Task<Result<void>> Partitions::remove_whole_topic(std::string topic, Incarnation
   co_await close_incarnations(topic, [&](Incarnation stored) { return stored == incarnation; });
   slot->waiters->wake_all(false);
   std::erase_if(missing_, [&](const auto& item) { return item.second.incarnation == incarnation; });
+  std::erase_if(unreadable_,
+                [&](const auto& item) { return item.second.row.incarnation == incarnation; });
   auto remove = [&fs = env_.fs, &log = env_.log, disks = data_.disks(), topic,
                  incarnation]() -> Result<void> {
     Result<void> all = ok();  // a failure on one disk does not stop the others

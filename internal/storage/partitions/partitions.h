@@ -378,6 +378,13 @@ class Partitions {
   Task<void> close_vanished(std::shared_ptr<OpenPartition> partition);
   // Returns the partitions whose last open failed with `data_missing`, with their assignment then.
   const std::map<TopicPartition, Assignment>& failed_as_missing() const { return missing_; }
+  struct FailedOpen {
+    Assignment row;
+    Nanos at;
+    std::string why;
+  };
+  // Returns the owned partitions whose last open failed with a disk error other than lack of space.
+  const std::map<TopicPartition, FailedOpen>& failed_as_unreadable() const { return unreadable_; }
 
  private:
   struct TopicSlot {
@@ -494,6 +501,7 @@ class Partitions {
   std::size_t opening_ = 0;  // partitions whose files are being opened
   std::map<std::string, std::string> vanished_;
   std::map<TopicPartition, Assignment> missing_;
+  std::map<TopicPartition, FailedOpen> unreadable_;
   std::map<TopicPartition, IdleClose> idle_closes_;  // until they are opened again
   // The logs that replace_files() has stored, and that have not been opened or changed since.
   std::map<TopicPartition, TopicLock::Directory> just_stored_;

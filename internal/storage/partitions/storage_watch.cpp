@@ -9,6 +9,12 @@
 #include "pkg/seglog/names.h"
 
 namespace narad::storage {
+namespace {
+
+// The error may have passed, and only the next request would show that.
+constexpr Nanos kFailedOpenShown = std::chrono::seconds(30);
+
+}  // namespace
 
 struct StorageWatch::Probe {
   TopicPartition id;
@@ -239,6 +245,13 @@ std::vector<std::string> StorageWatch::troubles() const {
   for (const auto& [id, why] : vanished_disks_) {
     if (why != data_dir_lost_) out.push_back("disk: " + why);
   }
+  std::size_t unreadable = 0;
+  for (const auto& [id, failed] : partitions_.failed_as_unreadable()) {
+    const bool is_recent = env_.clock.mono() - failed.at < kFailedOpenShown;
+    if (is_recent && still_owns(id, failed.row) && ++unreadable <= kNamedMax)
+      out.push_back("unreadable: " + failed.why);
+  }
+  if (unreadable > kNamedMax) out.push_back(cat("unreadable: ", unreadable, " partitions in all"));
   const std::vector<TopicPartition> ids = missing();
   if (ids.empty()) return out;
   std::string names;

@@ -315,9 +315,13 @@ TEST_F(ConsumerFailover, NoReplicaCanReadItsAcks_TheyAreKept) {
     c.sim.run_for(5s);
     if (const auto got = consume_once(c, 1, parent)) EXPECT_TRUE(got.value().empty());
   }
+  const auto troubles = [&] { return c.broker(owner_of(c, parent)).readiness().waiting_for; };
+  const auto unreadable = ::testing::Contains(::testing::StartsWith("unreadable: orders/0"));
+  EXPECT_THAT(troubles(), unreadable);
   for (const int node : {1, 2, 3}) c.machine(node).disk().clear_failures();
   c.sim.run_for(30s);
   EXPECT_EQ(deliveries(), Counts());
+  EXPECT_THAT(troubles(), ::testing::Not(unreadable));
 }
 
 Task<void> compare_replicas(Node& node) {
