@@ -68,7 +68,8 @@ Task<void> Owner::stop() {
   log_->observe_writes(nullptr);
   leases_.observe(nullptr);
   if (has_led_) context_.note_complete(id_, own_state());
-  if (withholds_ && current()) context_.interrupted[id_] = {incarnation_, ownership_, collection_};
+  if (const Row row = current(); row && withholds_)
+    context_.interrupted[id_] = {incarnation_, ownership_, collection_now(row, led_since_)};
   // After a restart, a node may open a partition before it learns of the successor.
   const bool has_counted = !withholds_ && delivery_->changes().consumers > 0;
   if (!current() && core_.handing() == Handing::no && has_counted) context_.replaced.insert(id_);

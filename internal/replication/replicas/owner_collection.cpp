@@ -38,9 +38,11 @@ void Owner::begin_collection() {
   collection_.missed_last_owner = context_.awaiting_marker.erase(id_) > 0;
   if (const auto last = context_.interrupted.extract(id_);
       last && last.mapped().incarnation == incarnation_ && last.mapped().ownership == ownership_) {
-    collection_.knowledge = last.mapped().collection.knowledge;
-    collection_.missed_last_owner = last.mapped().collection.missed_last_owner;
-    collection_.may_pass = last.mapped().collection.may_pass;
+    const Collection& before = last.mapped().collection;
+    collection_.knowledge = before.knowledge;
+    collection_.missed_last_owner = before.missed_last_owner;
+    collection_.may_pass = before.may_pass;
+    collection_.all_answered_for = before.all_answered_for;
   }
   if (const Row row = current()) {
     collection_.one_is_silent = std::ranges::any_of(row->in_sync, [this](const auto& member) {
