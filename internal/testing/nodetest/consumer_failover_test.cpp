@@ -1,5 +1,7 @@
 // What a replicated partition's consumers, children and dead-letter topic see of a failover. Node 2
 // is the first owner.
+#include <gmock/gmock.h>
+
 #include "internal/messages/interface/queues.h"
 #include "internal/operations/interface/replicas.h"
 #include "internal/testing/nodetest/fanout_for_test.h"
