@@ -446,7 +446,10 @@ void SimNet::send(const ConnectionPtr& c, int from, Segment segment) {
 void SimNet::fly(const ConnectionPtr& c, int from, Segment segment) {
   End& source = c->end[from];
   const NodeId to = c->end[1 - from].node;
-  const Nanos delay = latency(source.node, to);
+  Nanos delay = latency(source.node, to);
+  if (faults.late_by > Nanos(0) &&
+      as_chars(segment.bytes).find(faults.late_text) != std::string_view::npos)
+    delay += faults.late_by;
   // Segments in one direction stay in order, so a slow link acts as a queue.
   Nanos arrival = std::max(source.last_arrival, sim_.now() + delay);
   if (const std::uint64_t rate = link_of(source.node, to).bytes_per_second; rate != 0) {

@@ -40,6 +40,10 @@ struct NetFaults {
   Nanos give_up = std::chrono::seconds(15);  // timeout for unacknowledged bytes and for connects
   std::size_t window_bytes = 64 * 1024;      // written but not yet read by the peer
   std::size_t backlog = 128;                 // connections not yet accepted
+  // A chunk that contains `late_text` takes `late_by` longer, as if it had to be sent again. That
+  // holds up the rest of its stream, but no other connection.
+  std::string late_text;
+  Nanos late_by{0};
 };
 
 class SimNet {

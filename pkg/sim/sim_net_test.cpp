@@ -450,6 +450,22 @@ TEST(SimNet, SlowLink_TakesItsTime) {
   EXPECT_LT(seen->ended, 7s);
 }
 
+TEST(SimNet, LateText_DelaysOnlyTheStreamsThatCarryIt) {
+  for (const std::string text : {"a heartbeat", "a vote"}) {
+    World world;
+    world.net.faults.partial_write = 0;
+    world.net.faults.late_text = "heartbeat";
+    world.net.faults.late_by = 3s;
+    auto seen = std::make_shared<Seen>();
+    world.spawn(0, [&](Env& env) { return serve_one(env, seen); });
+    world.sim.run_for(1ms);
+    world.spawn(1, [&](Env& env) { return send_text(env, {"n0", 80}, text, seen); });
+    ASSERT_TRUE(world.sim.run_until([&] { return seen->done; }, 60s));
+    EXPECT_EQ(seen->received, text);
+    EXPECT_EQ(seen->ended / 1s, text == "a heartbeat" ? 3 : 0);
+  }
+}
+
 Task<void> half_close_client(Env& env, SeenPtr seen) {
   auto stream = co_await connect(env, Endpoint{"n0", 80});
   const std::string question = pattern(5'000);
