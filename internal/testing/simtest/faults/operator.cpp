@@ -171,6 +171,14 @@ int Operator::other() const {
   return next != nodes.end() ? *next : nodes.front();
 }
 
+void Operator::make_distant(int distant, Time latency) {
+  for (const int node : cluster_.joined()) {
+    if (node == distant) continue;
+    cluster_.net.set_link(distant, node, {.latency_min = latency});
+    cluster_.net.set_link(node, distant, {.latency_min = latency});
+  }
+}
+
 // ---- planned work ------------------------------------------------------------------------------
 
 Task<void> Operator::await_stops() {
@@ -182,14 +190,7 @@ Task<void> Operator::await_stops() {
 
 Task<void> Operator::stop(std::vector<int> nodes) {
   // A distant node takes longer for its copies than the others take to stop.
-  if (nodes.size() > 1 && random_.below(2) == 0) {
-    const sim::Link link{.latency_min = 1ms * random_.range(10, 40)};
-    for (const int node : nodes) {
-      if (node == node_) continue;
-      cluster_.net.set_link(node_, node, link);
-      cluster_.net.set_link(node, node_, link);
-    }
-  }
+  if (nodes.size() > 1 && random_.below(2) == 0) make_distant(node_, 1ms * random_.range(10, 40));
   // Most stops are aimed at a copy.
   for (int left = random_.below(4) == 0 ? 0 : 3'000; left > 0 && !cluster_.is_copying(); --left)
     co_await client_.wait(1ms);
@@ -236,6 +237,7 @@ Task<void> Operator::restart_all() {
     for (const int node : nodes) cluster_.start(node, 1ms * random_.below(4'000));
   }
   co_await await_ready(nodes);
+  cluster_.net.clear_links();
 }
 
 bool Operator::has_failures() const {
@@ -274,7 +276,24 @@ Task<void> Operator::start_one_late() {
     if (node != last_stopped_) cluster_.start(node, 1ms * random_.below(1'000));
   }
   co_await client_.wait(1ms * random_.range(5'000, 20'000));
+  if (sim::Rng(random_).below(2) == 0 && cannot_go_on_without(last_stopped_)) {
+    cluster_.judge.reach.hit("seen: a start after a long wait for the node");
+    co_await client_.wait(1ms * random_.range(30'000, 45'000));
+    // The owners hear from the node some time before they have its leases and acks.
+    make_distant(last_stopped_, 1ms * random_.range(20, 60));
+  }
   cluster_.start(last_stopped_);
+}
+
+// Any other partition gives up a missing node's leases and acks after 30 seconds.
+bool Operator::cannot_go_on_without(int node) const {
+  bool all_wait = true;
+  each_log(cluster_.newest().get(), [&](const LogName&, const Topic& topic, const Assignment& row) {
+    const PartitionReplica* replica = row.replica_on(cluster_.machine(node).host());
+    if (replica != nullptr && row.is_in_sync(*replica) && row.in_sync.size() > topic.min_in_sync)
+      all_wait = false;
+  });
+  return all_wait;
 }
 
 // All nodes stop while the new owners collect from the node that has started last, or while some
@@ -375,12 +394,7 @@ Task<void> Operator::kill() {
     co_return co_await crash(nodes, Kill::process_exit);
   const int distant = other();
   const std::size_t slowness = cluster_.begin_incident(kHarmless, {distant});
-  const sim::Link link{.latency_min = 1ms * random_.range(70, 100)};
-  for (const int node : cluster_.joined()) {
-    if (node == distant) continue;
-    cluster_.net.set_link(distant, node, link);
-    cluster_.net.set_link(node, distant, link);
-  }
+  make_distant(distant, 1ms * random_.range(70, 100));
   cluster_.net.block(node_, distant);
   co_await client_.wait(1ms * random_.range(300, 600));
   cluster_.net.reset_connections(node_, distant);
@@ -500,7 +514,23 @@ Task<void> Operator::wrong_clock() {
   clock_corrected_at_ = cluster_.sim.now();
 }
 
+// To the leader, the clocks of all other members seem to step back. Raft has its own connections,
+// so the leader stays.
+Task<void> Operator::delay_heartbeats() {
+  const std::vector<int> nodes = cluster_.joined();
+  begin(kSilence, {nodes.begin(), nodes.end()});
+  cluster_.judge.reach.hit("seen: late heartbeats");
+  cluster_.net.faults.late_text = "/peer/v1/heartbeat";
+  cluster_.net.faults.late_by = 1ms * random_.range(2'200, 3'800);
+  // The manual lets the cluster's time fall behind after 20 seconds.
+  co_await client_.wait(1ms * random_.range(10'000, 19'000));
+  cluster_.net.faults.late_by = 0s;
+  // Each member sends a prompt heartbeat before any can be late again.
+  co_await client_.wait(10s);
+}
+
 Task<void> Operator::slow_link() {
+  if (!is_over_ && sim::Rng(random_).below(2) == 0) co_return co_await delay_heartbeats();
   begin(kHarmless, {node_, other()});
   const sim::Link link{.latency_min = 1ms * random_.range(10, 100)};
   cluster_.net.set_link(node_, other(), link);

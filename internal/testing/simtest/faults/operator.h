@@ -57,10 +57,14 @@ class Operator {
   Task<void> start_one_late();
   Task<void> stop_all_again();
   Task<void> restart_once_safe();
+  // Whether each partition that has the node in sync needs it for `min_in_sync`.
+  bool cannot_go_on_without(int node) const;
   Task<void> restart_while_full(const std::vector<int>& nodes);
   Task<void> step_clock(Time by);
   Task<void> return_damaged();
   Task<void> fill(std::vector<int> nodes);
+  Task<void> delay_heartbeats();
+  void make_distant(int distant, Time latency);
   int other() const;
 
   Task<void> restart();

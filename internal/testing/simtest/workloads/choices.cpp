@@ -69,7 +69,7 @@ std::span<const Preset> presets() {
       {"leases",
        {"use:short_leases", "use:late", "use:nack", "use:release", "use:extend", "do:heartbeat",
         "do:hang_up", "do:move", "do:delete", "do:reschedule", "do:audit", "kill", "cut_power",
-        "pause", "isolate", "stall_disk"},
+        "pause", "isolate", "stall_disk", "restart_all"},
        {"operation: hang_up", "seen: a lease that outlasts a stop",
         "seen: a lease that outlasts a failure", "seen: an ordered lease that outlasts a stop",
         "seen: an ordered lease that outlasts a failure", "seen: a move", "seen: a holder",
@@ -103,7 +103,7 @@ std::span<const Preset> presets() {
        {"seen: a restored message", "seen: an incomplete backup"}},
       {"clocks",
        {"do:retention", "do:idle", "use:delays", "use:child", "use:delay_child", "use:nack",
-        "wrong_clock"},
+        "wrong_clock", "slow_link"},
        {"seen: an expired record", "seen: a delayed delivery",
         "seen: a step of the clock while its node is down"}},
   };
