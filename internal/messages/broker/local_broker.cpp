@@ -96,6 +96,7 @@ delivery::LeaseCaps LocalBroker::caps_of(const Topic& topic) {
 
 void LocalBroker::apply_settings(delivery::Delivery& consumers, const Topic& topic) {
   consumers.set_retry_rules(retry_rules_of(topic));
+  consumers.set_caps(caps_of(topic));
   // A call that began before a change must not undo it, which would cost a scan.
   const metastore::TopicRow* current = metastore_.view()->topics.find(topic.name);
   if (current != nullptr && current->topic.incarnation == topic.incarnation)

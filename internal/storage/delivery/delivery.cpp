@@ -421,6 +421,8 @@ void Delivery::set_retry_rules(RetryRules rules) {
   me.offer();
 }
 
+void Delivery::set_caps(LeaseCaps caps) { state_->caps = caps; }
+
 void Delivery::set_fair_rules(const FairRules& rules) {
   DeliveryState& me = *state_;
   if (rules == (me.fair_selector != nullptr ? me.fair_selector->rules() : FairRules()) ||

@@ -284,6 +284,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Call with the topic's current settings before consuming or settling. Cheap if they are the
   // same.
   void set_retry_rules(RetryRules rules);
+  // Likewise. Late extends and the list of keys depend on the caps, and may precede any consume.
+  void set_caps(LeaseCaps caps);
   // Likewise, and also before committing, so that the keys are scanned while they are in memory.
   // An ordered partition ignores it.
   void set_fair_rules(const FairRules& rules);

@@ -385,6 +385,23 @@ TEST_F(FairTopic, LateExtend_IsRefusedWhileTheKeyIsAtItsLimit) {
   EXPECT_TRUE(settle(parent, overrun, late));
 }
 
+TEST_F(FairTopic, LateExtendBeforeAnyConsume_UsesThePresentShareOfThePartition) {
+  begin_fair(1);
+  publish(10, "a");
+  ASSERT_EQ(take(parent, 9).size(), 9U);
+  const api::LeasedMessage overrun = take(parent, 1, 1s).at(0);
+  c.sim.run_for(2s);
+  Settlement late(SettleMode::extend);
+  late.late = true;
+  set(parent, &Patch::max_in_flight_per_partition, 10);
+  const Result<void> refused = settle(parent, overrun, late);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code(), Errc::gone);
+  EXPECT_TRUE(take(parent).empty());
+  set(parent, &Patch::max_in_flight_per_partition, 20);
+  EXPECT_TRUE(settle(parent, overrun, late));
+}
+
 TEST_F(FairTopic, RateLimit_WakesALongPollOnAnotherNodeForEachToken) {
   begin_fair(1);
   set(parent, &Patch::max_rate_per_key, kRateUnit / 2);
