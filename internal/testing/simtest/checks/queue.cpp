@@ -305,6 +305,16 @@ Promise Queue::promise_of_ending(const Job& job) const {
   return job.ending == Ending::moved && dead_letters_ != nullptr ? kFailuresKept : kSettlementHolds;
 }
 
+// A broken link holds up a call until the link works again.
+Time Queue::last_call_of(const Moment& consume) const {
+  Time arrives = consume.span.to;
+  for (const Incident& fault : judge_.incidents) {
+    if (fault.cause == kSilence && fault.span.from <= consume.span.to)
+      arrives = std::max(arrives, std::min(fault.span.to, judge_.now()));
+  }
+  return arrives;
+}
+
 Breach Queue::breach_of(Promise promise, const Job& job) const {
   Breach breach{promise, settings_.ordered, settings_.window > 0s};
   breach.first_has_window =
@@ -338,7 +348,8 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
   if (job.may_be_carried) breach.moments.push_back({Moment::Of::carry, {job.born, judge_.now()}});
   if (job.lease && !job.is_held(judge_.now()))
     breach.moments.push_back({Moment::Of::lapse, {job.lease->since, judge_.now()}});
-  for (const Moment& consume : consumes_) {
+  for (Moment consume : consumes_) {
+    if (consume.of == Moment::Of::consume) consume.span.to = last_call_of(consume);
     if (consume.span.to >= job.born) breach.moments.push_back(consume);
   }
   return breach;

@@ -166,6 +166,8 @@ class Queue {
   bool is_stray(std::size_t number) const { return strays_->owed.contains(number); }
   void lose_track(std::size_t number, bool owed);
   Promise promise_of_ending(const Job& job) const;
+  // Returns the latest time so far at which a call of that consume may have reached an owner.
+  Time last_call_of(const Moment& consume) const;
   Breach breach_of(Promise promise, const Job& job) const;
   void broken(const Breach& breach, Job& job, const std::string& text);
 

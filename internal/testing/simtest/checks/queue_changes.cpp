@@ -158,15 +158,9 @@ void Queue::rescheduled(Job& job, Time delay, bool force, const Response& respon
   if (response.text.find("retention deletes") != std::string::npos && !is_expiring(job))
     return broken(kWaitHolds, job, response.text);
   if (response.status != 409) return broken(promise_of_refusal(job, response), job, response.text);
-  // A consume that has stopped waiting for a node may still be giving its leases back. A broken
-  // link holds up its call until the link works again.
+  // A consume that has stopped waiting for a node may still be giving its leases back.
   const bool may_be_revoking = std::ranges::any_of(consumes_, [&](const Moment& consume) {
-    Time arrives = consume.span.to;
-    for (const Incident& fault : judge_.incidents) {
-      if (fault.cause == kSilence && fault.span.from <= consume.span.to)
-        arrives = std::max(arrives, fault.span.to);
-    }
-    return arrives > response.span.from - 1s;
+    return last_call_of(consume) > response.span.from - 1s;
   });
   if (!is_refused && !is_exhausted && !may_be_revoking) broken(kNoUnknownLease, job, response.text);
 }

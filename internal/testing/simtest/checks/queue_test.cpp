@@ -197,6 +197,26 @@ TEST_F(QueueModel, AckedMessageReturns_OnlyACrashOfItsOwnerSoonAfterTheAckExcuse
   }
 }
 
+TEST_F(QueueModel, ConsumeLeasesALaterMessageUnseen_OnlyABrokenLinkAndACrashExcuseIt) {
+  for (const bool has_broken_link : {false, true}) {
+    Judge own([this] { return now; });
+    Queue jobs(own, "jobs", {});
+    if (has_broken_link) own.incidents.push_back({kSilence, {now - 1s, now + 5s}, {0}});
+    (void)jobs.delivered({}, response(204));
+    now += 1s;
+    jobs.accepted(content(1), response(202));
+    now += 5s;
+    own.incidents.push_back({kCrash, {now, now + 1s}, {0}});
+    now += 1min;
+    Sighting seen = sighting(1);
+    seen.state = "leased";
+    std::vector<Queue::Difference> differences;
+    (void)jobs.compare({seen}, {now, now}, differences);
+    for (const Queue::Difference& difference : differences) jobs.broken(difference);
+    EXPECT_EQ(own.violation().empty(), has_broken_link) << own.violation();
+  }
+}
+
 TEST_F(QueueModel, RecordOfAnOpenMessageGoes_IsAViolation) {
   begin();
   queue.removed({now, {0, 1}});
