@@ -73,7 +73,8 @@ std::span<const Preset> presets() {
        {"operation: hang_up", "seen: a lease that outlasts a stop",
         "seen: a lease that outlasts a failure", "seen: an ordered lease that outlasts a stop",
         "seen: an ordered lease that outlasts a failure", "seen: a move", "seen: a holder",
-        "seen: a reason", "seen: a delivery after a wait"}},
+        "seen: a reason", "seen: a delivery after a wait",
+        "seen: a start after a long wait for the node"}},
       {"retries",
        {"use:dead_letters", "use:nack", "use:reject", "use:short_leases", "use:delays", "use:late",
         "do:redrive", "do:abandon", "do:purge", "do:move", "do:settle_batch", "do:edit",
@@ -105,7 +106,7 @@ std::span<const Preset> presets() {
        {"do:retention", "do:idle", "use:delays", "use:child", "use:delay_child", "use:nack",
         "wrong_clock", "slow_link"},
        {"seen: an expired record", "seen: a delayed delivery",
-        "seen: a step of the clock while its node is down"}},
+        "seen: a step of the clock while its node is down", "seen: late heartbeats"}},
   };
   return kPresets;
 }
