@@ -1,17 +1,11 @@
 #include "internal/operations/monitor/balance_metrics.h"
 
-#include <array>
 #include <map>
 #include <string_view>
 
+#include "internal/cluster/metastore/rules/move_blocks.h"
+
 namespace narad::monitor {
-namespace {
-
-// The values of metastore::blocks_of(). Their series start at 0, so that an alert sees them rise.
-constexpr std::array<std::string_view, 3> kBlocks{"source_dead", "target_dead",
-                                                  "target_not_member"};
-
-}  // namespace
 
 void BalanceMetrics::publish(const placement::BalancerReport& report) {
   publish_moves(report);
@@ -22,7 +16,8 @@ void BalanceMetrics::publish(const placement::BalancerReport& report) {
 
 void BalanceMetrics::publish_moves(const placement::BalancerReport& report) {
   std::map<std::string_view, std::uint64_t> counts;
-  for (const std::string_view block : kBlocks) counts[block] = 0;
+  // Each series is 0 without such a move, so that an alert sees it rise and fall.
+  for (const metastore::BlockText& block : metastore::kBlocksInMetadata) counts[block.word] = 0;
   for (const placement::MoveInFlight& move : report.blocked) {
     for (const std::string_view block : move.blocks) ++counts[block];
   }

@@ -39,6 +39,16 @@ TEST(BalanceMetrics, OBS_4_BlockedMoves_AreCountedByReason) {
   EXPECT_EQ(p.moves("target_not_member"), 1);
 }
 
+TEST(BalanceMetrics, MovesOfReplicasAreNoLongerBlocked_TheirSeriesReturnToZero) {
+  Published p;
+  BalancerReport report;
+  report.blocked = {blocked_by({"owner_dead"}), blocked_by({"replica_dead"})};
+  p.publisher.publish(report);
+  EXPECT_EQ(p.moves("owner_dead") + p.moves("replica_dead"), 2);
+  p.publisher.publish({});
+  EXPECT_EQ(p.moves("owner_dead") + p.moves("replica_dead"), 0);
+}
+
 TEST(BalanceMetrics, ColocatedChildPartitions_ReturnToZeroOnAFollower) {
   Published p;
   BalancerReport report;

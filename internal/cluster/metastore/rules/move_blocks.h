@@ -3,6 +3,7 @@
 // log use, the table says what it means and what the operator should do. These texts are defined
 // only here. Pure.
 #include <array>
+#include <span>
 #include <string>
 #include <string_view>
 
@@ -13,9 +14,8 @@ struct BlockText {
   std::string_view text;  // FROM and TO are replaced by the source and destination node ids
 };
 
-// The first five codes come from blocks_of() (move_rules.h); the destination reports the others
-// (wire::MoveReport::blocked). No text may advise aborting a move while its source is dead, because
-// an abort quarantines what may be the only copy.
+// No text may advise aborting a move while its source is dead, because an abort quarantines what
+// may be the only copy.
 inline constexpr std::array kBlockTexts{
     BlockText{
         "source_dead",
@@ -69,6 +69,9 @@ inline constexpr std::array kBlockTexts{
         "the partition has only just moved to FROM, and its old copy is still being compared "
         "and deleted. The move to TO starts by itself when that is done, or after 60 seconds"},
 };
+// These come from blocks_of() (move_rules.h). The destination reports the other codes
+// (wire::MoveReport::blocked).
+inline constexpr auto kBlocksInMetadata = std::span(kBlockTexts).first<5>();
 
 // Returns the explanation of the reason code `word` with the node ids filled in. Returns an empty
 // string for an unknown code, such as one from a later release.
