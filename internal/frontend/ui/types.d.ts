@@ -75,8 +75,6 @@ interface Figure {
   /** Negative if the figure does not apply, and undefined if it was not reported. */
   of: (stats: TopicBacklog) => number | undefined;
   text: (value: number) => string;
-  /** Nodes of a release below feature level 12 count as zero. */
-  recent?: boolean;
   /** Every node reports a part of it, and not only the topic's owners. */
   fromAllNodes?: boolean;
 }
@@ -95,8 +93,7 @@ interface Copy {
 // ---- the fields of the API that the page reads; internal/frontend/api/openapi.json describes them
 
 interface WhoAmI {
-  security: boolean; username?: string; admin: boolean; contract: number; time_ms: number;
-  feature_level: number; grants?: Grant[];
+  security: boolean; username?: string; admin: boolean; time_ms: number; grants?: Grant[];
 }
 interface Grant { action: string; patterns?: string[] }
 interface Account { username: string; grants?: Grant[]; root?: boolean; created_at_ms?: number }

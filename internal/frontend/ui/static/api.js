@@ -84,7 +84,6 @@ function decode(response, text) {
 export async function request(method, path, body, timeoutMs = method === 'GET' ? READ_TIMEOUT_MS : WRITE_TIMEOUT_MS) {
   // The browser would resolve such a name, and call another route.
   if (/\/\.\.?([/?]|$)/.test(path)) throw new ApiError('"." and ".." cannot be used as names', 400);
-  // X-Narad-Client selects contract 3, so the responses do not depend on the node's http.contract.
   const headers = new Headers({'X-Narad-Client': 'status-page'});
   if (authorization) headers.set('Authorization', authorization);
   if (method !== 'GET') headers.set('Content-Type', 'application/json');

@@ -1,22 +1,16 @@
 // A topic's figures, for the table of queues and for the tiles.
 import {h} from './dom.js';
 import {bytes, count, rounded, seconds, sum} from './format.js';
-import {hasQueueControl} from './rights.js';
 import {muted, unknown} from './widgets.js';
-
-/** @param {TopicBacklog} stats Below feature level 12, the age may be that of a leased message. */
-function readyAge({ready, oldest_age_seconds: due, oldest_ready_age_seconds: age = due}) {
-  return ready > 0 ? age : -1;
-}
 
 /** @type {Record<string, Figure>} By the name that the address uses for sorting. */
 export const FIGURES = {
   ready: {title: 'Ready', of: s => s.ready, text: count},
   leased: {title: 'Leased', of: s => s.in_flight, text: count},
   delayed: {title: 'Delayed', of: s => s.delayed, text: count},
-  oldest: {title: 'Oldest ready', of: readyAge, text: seconds},
-  produced: {title: 'Produced/s', of: s => s.produced_per_second, text: rounded, recent: true},
-  settled: {title: 'Settled/s', of: s => s.settled_per_second, text: rounded, recent: true},
+  oldest: {title: 'Oldest ready', of: s => (s.ready > 0 ? s.oldest_ready_age_seconds : -1), text: seconds},
+  produced: {title: 'Produced/s', of: s => s.produced_per_second, text: rounded},
+  settled: {title: 'Settled/s', of: s => s.settled_per_second, text: rounded},
   failed: {title: 'Failed/s', of: s => s.failed_per_second, text: rounded},
   dead: {title: 'Dead letters/s', of: s => s.dead_lettered_per_second, text: rounded},
   consumers: {title: 'Consumers', of: s => s.consumers, text: count, fromAllNodes: true},
@@ -31,7 +25,7 @@ export const FIGURES = {
  * @param {TopicBacklog[] | undefined} topics
  * @returns {Content}
  */
-export function figureOf({user, sources}, {of, text, recent, fromAllNodes}, topics) {
+export function figureOf({sources}, {of, text, fromAllNodes}, topics) {
   if (!topics) return unknown();
   let total = 0;
   for (const stats of topics) {
@@ -44,7 +38,7 @@ export function figureOf({user, sources}, {of, text, recent, fromAllNodes}, topi
   if (topics.length > 0 && topics.every(s => s.partitions_unavailable >= s.partitions)) return unknown();
   const partial = topics.some(s => s.partitions_unavailable > 0);
   if (total < 0) return partial ? unknown() : muted('–');
-  if (partial || (recent && !hasQueueControl(user))) return `≥ ${text(total)}`;
+  if (partial) return `≥ ${text(total)}`;
   return total === 0 ? muted(text(0)) : text(total);
 }
 

@@ -4,6 +4,7 @@ import {h} from './dom.js';
 import {muted} from './widgets.js';
 
 const DAY_MS = 86400000;
+const DELAY_DAYS_MAX = 365;
 /** @type {[string, number][]} */
 const UNITS = [['ms', 1], ['seconds', 1000], ['minutes', 60000], ['hours', 3600000], ['days', DAY_MS]];
 /** @type {[string, number][]} */
@@ -71,10 +72,9 @@ export function amountOf(form, name) {
 
 /**
  * Asks when a message is due: now, after a delay or at a time.
- * @param {number} daysMax
  * @param {boolean} autofocus
  */
-export function dueFields(daysMax, autofocus = false) {
+export function dueFields(autofocus = false) {
   // Typing a delay or a time chooses it.
   const oninput = (/** @type {Event} */ event) => {
     const {name, form} = /** @type {HTMLInputElement} */ (event.target);
@@ -84,19 +84,19 @@ export function dueFields(daysMax, autofocus = false) {
   const choice = (value, text) => h('label', {class: 'choice'},
     h('input', {type: 'radio', name: 'due', value, checked: value === 'now', autofocus: autofocus && value === 'now'}), text);
   return h('fieldset', {class: 'due', oninput},
-    h('legend', null, 'Deliver', muted(` (within ${daysMax} days and the topic's retention)`)),
+    h('legend', null, 'Deliver', muted(` (within ${DELAY_DAYS_MAX} days and the topic's retention)`)),
     choice('now', 'Now'), h('span'),
     choice('delay', 'After'), durationInput('delay', 'Delay', {unit: 60000}),
     choice('time', 'At'), h('input', {type: 'datetime-local', name: 'time', 'aria-label': 'Time, in the time zone of this browser'}));
 }
 
-/** @param {FormData} form @param {number} daysMax @returns {Due} */
-export function dueOf(form, daysMax) {
+/** @param {FormData} form @returns {Due} */
+export function dueOf(form) {
   const choice = form.get('due');
   if (choice !== 'delay' && choice !== 'time') return {delay_ms: 0};
   const at = new Date(textOf(form, 'time')).getTime();
   const ms = choice === 'time' ? at - Date.now() : amountOf(form, 'delay');
   if (ms === undefined || Number.isNaN(ms)) throw invalid(`the ${choice} is missing`);
-  if (ms > daysMax * DAY_MS) throw invalid(`a message can wait for at most ${daysMax} days`);
+  if (ms > DELAY_DAYS_MAX * DAY_MS) throw invalid(`a message can wait for at most ${DELAY_DAYS_MAX} days`);
   return choice === 'time' ? {deliver_at: new Date(at).toISOString()} : {delay_ms: ms};
 }

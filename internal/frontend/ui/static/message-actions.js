@@ -7,8 +7,6 @@ import {count, counted} from './format.js';
 import {messagePath} from './sources.js';
 import {note} from './widgets.js';
 
-const DELAY_DAYS_MAX = 365;
-
 /** @param {PeekedMessage} message */
 export function canReschedule({state}) {
   return state === 'ready' || state === 'delayed' || state === 'leased';
@@ -50,7 +48,7 @@ class Batch {
         const error = /** @type {import('./api.js').ApiError} */ (thrown);
         if (error.status === 404 && !error.reasons.includes('topic_not_found')) {
           this.gone++;
-        } else if (error.status === 409 && body && !error.reasons.includes('upgrade_needed')) {
+        } else if (error.status === 409 && body) {
           this.held++;
         } else {
           if (this.changed === 0) throw error;
@@ -83,7 +81,7 @@ export function rescheduleMessages(topic, chosen, report) {
   const others = chosen.length - messages.length;
   const leased = messages.filter(message => message.state === 'leased').length;
   const batch = new Batch(topic, messages, 'Rescheduled', report);
-  const fields = dueFields(DELAY_DAYS_MAX, true);
+  const fields = dueFields(true);
   const body = () => h('div', {class: 'stack'},
     fields,
     leased > 0 && note('warn',
@@ -93,5 +91,5 @@ export function rescheduleMessages(topic, chosen, report) {
     others > 0 && note('warn', `${counted(others, 'other is', 'others are')} exhausted, and cannot be rescheduled.`),
     batch.progress());
   confirm({title: `Reschedule ${counted(messages.length, 'message')}`, verb: 'Reschedule', check: 'the messages', body},
-    async form => batch.send('POST', '/reschedule', {...dueOf(form, DELAY_DAYS_MAX), force: form.has('force') || undefined}));
+    async form => batch.send('POST', '/reschedule', {...dueOf(form), force: form.has('force') || undefined}));
 }

@@ -6,7 +6,7 @@ import {canReschedule, deleteMessages, rescheduleMessages} from './message-actio
 import {STATE_TONES, messageColumns, messageDetails} from './message.js';
 import {excerptOf} from './payload.js';
 import {startRedrive} from './redrives.js';
-import {hasQueueControl, mayRedrive} from './rights.js';
+import {mayRedrive} from './rights.js';
 import {address, go} from './route.js';
 import {conditionForm, currentConditions, selectionLine} from './search.js';
 import {messagePath, topicPath} from './sources.js';
@@ -193,15 +193,14 @@ export class MessageList {
     return empty(next ? `No message was found${among} so far. The next page searches further.` : `No unsettled message was found${among}.`);
   }
 
-  /** @param {WhoAmI} user @param {MessagePage} page */
-  rows(user, page) {
+  /** @param {MessagePage} page */
+  rows(page) {
     const {messages, unavailable} = page;
     const more = unavailable.length - UNAVAILABLE_NAMED_MAX;
-    const controls = hasQueueControl(user) && !this.id;
     const idCell = (/** @type {ListedMessage} */ m) => {
       const open = this.opened === placeOf(m);
       return this.id ? h('code', null, m.id) : [
-        controls && this.checkbox([m], {'aria-label': `Choose ${m.id}`}),
+        this.checkbox([m], {'aria-label': `Choose ${m.id}`}),
         disclosure(m.id, open, () => { this.opened = open ? '' : placeOf(m); }),
       ];
     };
@@ -213,7 +212,7 @@ export class MessageList {
         pageSize: PAGE_SIZE,
         key: placeOf,
         below: m => (this.id !== '' || this.opened === placeOf(m)) &&
-          messageDetails(m, controls && address('topics', this.topic, 'messages', m.id)),
+          messageDetails(m, !this.id && address('topics', this.topic, 'messages', m.id)),
         columns: [{title: 'Id', class: 'id', cell: idCell}, ...messageColumns(messages)],
       }, messages),
     ];
@@ -232,14 +231,14 @@ export class MessageList {
     const source = /** @type {Source<MessagePage>} */ (this.source);
     const tools = [
       id ? h('a', {href: address('topics', this.topic, 'messages')}, 'All messages') : this.filters(topic.partitions),
-      hasQueueControl(user) && this.searchForm(),
+      this.searchForm(),
     ];
     const messages = source.data ? source.data.messages : [];
     const isNarrowed = Boolean(this.filter.state || this.filter.partition);
     return panel({id: 'messages', title: 'Unsettled messages', tools}, h('div', {class: 'stack'},
       !id && [conditionForm(this.topic), selectionLine({user, topic, report: this.report, causes, messages, isNarrowed})],
-      h('div', {key: 'bar', class: 'bar'}, hasQueueControl(user) && this.actions(user, messages), this.pager(source)),
+      h('div', {key: 'bar', class: 'bar'}, this.actions(user, messages), this.pager(source)),
       readFailure('the messages', source),
-      source.data ? this.rows(user, source.data) : !source.error && empty('Loading…')));
+      source.data ? this.rows(source.data) : !source.error && empty('Loading…')));
   }
 }

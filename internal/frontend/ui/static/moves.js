@@ -122,10 +122,8 @@ export function movesSection(page) {
     h('span', {role: 'status', id: 'result', key: 'result'}, lastResult()),
     data.paused && badge('warn', 'all moves paused'),
     h('span', {id: 'throttle', key: 'throttle'}, muted('Throttle '), throttleText(data)),
-    page.user.admin && [
-      button('Set throttle', () => changeThrottle(page, data)),
-      button(data.paused ? 'Resume all' : 'Pause all', () => pauseAllMoves(page, !data.paused)),
-    ],
+    button('Set throttle', () => changeThrottle(page, data)),
+    button(data.paused ? 'Resume all' : 'Pause all', () => pauseAllMoves(page, !data.paused)),
   ];
   /** @type {Column<Move>[]} */
   const columns = [
@@ -140,8 +138,8 @@ export function movesSection(page) {
       cell: ({report}) => (report && report.seconds_left !== undefined ? seconds(report.seconds_left) : unknown()),
     },
     {title: 'Freeze', class: 'number', cell: freeze},
+    {title: 'Actions', class: 'actions', cell: move => moveButtons(page, move)},
   ];
-  if (page.user.admin) columns.push({title: 'Actions', class: 'actions', cell: move => moveButtons(page, move)});
   return section({id: 'moves', title: 'Moves', what: 'the moves', source, tools}, settings => {
     const {moves} = settings;
     if (moves.length === 0) return empty('No partition is moving.');

@@ -5,7 +5,7 @@ import {h} from './dom.js';
 import {dueFields, dueOf, field, invalid, textInput} from './form.js';
 import {count, counted} from './format.js';
 import {toBase64} from './payload.js';
-import {hasQueueControl, hasQueues, mayBrowse} from './rights.js';
+import {mayBrowse} from './rights.js';
 import {address} from './route.js';
 import {topicPath} from './sources.js';
 import {note} from './widgets.js';
@@ -31,11 +31,11 @@ function parseHeaders(text) {
   return headers;
 }
 
-/** @param {FormData} form @param {number} daysMax */
-function messageOf(form, daysMax) {
+/** @param {FormData} form */
+function messageOf(form) {
   const text = (/** @type {string} */ name) => String(form.get(name) || '');
   const headers = parseHeaders(text('headers'));
-  const due = dueOf(form, daysMax);
+  const due = dueOf(form);
   return {
     // As base64, the payload arrives as it was typed. Older browsers turn the line breaks of a form into CRLF.
     payload: toBase64(text('payload').replace(/\r\n/g, '\n')),
@@ -48,19 +48,15 @@ function messageOf(form, daysMax) {
 
 /** @param {WhoAmI} user @param {string} topic @param {Report} report */
 export function publish(user, topic, report) {
-  const daysMax = hasQueueControl(user) ? 365 : 7;
   const fields = h('div', {class: 'stack'},
     field('Payload', '', h('textarea', {name: 'payload', rows: 6, required: true, autofocus: true, spellcheck: 'false'})),
     field('Key', 'optional', textInput('key')),
-    hasQueues(user) && [
-      field('Headers', 'optional; one "name: value" on each line', h('textarea', {name: 'headers', rows: 2, spellcheck: 'false'})),
-      dueFields(daysMax),
-    ]);
-  const linked = (/** @type {string} */ id) => (hasQueueControl(user) && mayBrowse(user, topic)
-    ? h('a', {href: address('topics', topic, 'messages', id)}, id) : id);
+    field('Headers', 'optional; one "name: value" on each line', h('textarea', {name: 'headers', rows: 2, spellcheck: 'false'})),
+    dueFields());
+  const linked = (/** @type {string} */ id) => (mayBrowse(user, topic) ? h('a', {href: address('topics', topic, 'messages', id)}, id) : id);
   confirm({title: `Publish a message to ${topic}`, verb: 'Publish', check: 'the messages', body: () => fields}, async form => {
-    const {data} = await request('POST', `${topicPath(topic)}/produce/batch`, {messages: [messageOf(form, daysMax)]});
-    report('good', data.ids ? ['Published the message ', h('code', null, linked(data.ids[0])), '.'] : 'Published the message.');
+    const {data} = await request('POST', `${topicPath(topic)}/produce/batch`, {messages: [messageOf(form)]});
+    report('good', ['Published the message ', h('code', null, linked(data.ids[0])), '.']);
   });
 }
 

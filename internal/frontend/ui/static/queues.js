@@ -5,18 +5,18 @@ import {FIGURES, figureOf, figureTiles, partsOfSize} from './figures.js';
 import {findings} from './findings.js';
 import {count} from './format.js';
 import {isPaused, isUnattended, problems, queuesOf, relations, tags} from './marks.js';
-import {LEVEL, hasCauses, hasQueueControl, mayOnSomeTopic, maySeeCluster} from './rights.js';
+import {mayOnSomeTopic, maySeeCluster} from './rights.js';
 import {currentRoute, go, setParameter, topicLink} from './route.js';
 import {createTopic} from './topic-actions.js';
 import {button, empty, note, readFailure, section, showFirstPage, table, unanswered} from './widgets.js';
 
-/** @type {{name: string, title: string, test: (queue: Queue) => boolean, recent?: boolean}[]} A recent one needs feature level 12. */
+/** @type {{name: string, title: string, test: (queue: Queue) => boolean}[]} */
 const KINDS = [
   {name: '', title: 'All topics', test: () => true},
   {name: 'backlog', title: 'With a backlog', test: ({stats}) => !stats || stats.backlog > 0 || stats.partitions_unavailable > 0},
-  {name: 'unattended', title: 'Ready, no consumers', test: isUnattended, recent: true},
+  {name: 'unattended', title: 'Ready, no consumers', test: isUnattended},
   {name: 'dead-letters', title: 'Dead-letter topics', test: queue => queue.deadLettersOf.length > 0},
-  {name: 'paused', title: 'Paused', test: isPaused, recent: true},
+  {name: 'paused', title: 'Paused', test: isPaused},
 ];
 
 /** @param {Queue} queue */
@@ -72,8 +72,7 @@ function columnsOf(page) {
   };
   return [
     {name: 'name', title: 'Topic', class: 'topic', cell: queue => [topicLink(queue.topic.name), tags(queue), relations(queue, String)]},
-    ...['produced', 'settled', ...(hasCauses(page.user) ? ['failed'] : []), 'ready', 'leased', 'delayed', 'oldest'].map(figure),
-    ...(hasQueueControl(page.user) ? [figure('consumers')] : []),
+    ...['produced', 'settled', 'failed', 'ready', 'leased', 'delayed', 'oldest', 'consumers'].map(figure),
     {name: 'copies', title: 'Copies', class: 'number', cell: queue => count(copiesOf(queue))},
     {...size, class: 'number optional', cell: sizeCell},
     {...backlog, class: 'number optional trend', cell: queue => [backlog.cell(queue), sparkline(page.trends.of(queue.topic).backlog)]},
@@ -112,8 +111,7 @@ function tools(page, columns) {
       'spellcheck': 'false', 'autocapitalize': 'none', 'autocomplete': 'off', '.value': parameter('filter'), oninput, onkeydown,
     }),
     h('select', {'name': 'show', 'aria-label': 'Kind of topics', 'onchange': oninput},
-      KINDS.filter(kind => !kind.recent || hasQueueControl(page.user))
-        .map(({name, title}) => h('option', {'value': name, '.selected': name === parameter('show')}, title))),
+      KINDS.map(({name, title}) => h('option', {'value': name, '.selected': name === parameter('show')}, title))),
     // A narrow screen has no column headings to sort by.
     h('select', {'name': 'sort', 'class': 'narrow-only', 'aria-label': 'Order of topics', 'onchange': oninput},
       columns.map(({name, title}) =>
@@ -139,8 +137,6 @@ export function queuesView(page) {
           : table({name: 'topics', pageSize: 25, key: queue => queue.topic.name, below: problems, columns: columns.map(sortable)}, rows),
         !maySeeCluster(user) && h('p', {id: 'topics-only', class: 'note plain'},
           'These are the topics that you own or have a grant for. Only admins may see the others, and the cluster.'),
-        !hasQueueControl(user) && note('plain', `The cluster is at feature level ${user.feature_level}. Below level ` +
-          `${LEVEL.oneMessage}, consumers are not counted, and the rates leave out the nodes of older releases.`),
       ];
     }),
   ];

@@ -1,39 +1,11 @@
-// What the user may do, and what the cluster's feature level allows. This only decides what the page offers:
-// the node checks every request. Pure.
-
-/** The feature levels that the page's actions need. */
-export const LEVEL = {
-  retries: 5, replicas: 8, tiering: 9, queues: 10, accessKeys: 11, oneMessage: 12, ordering: 12, freeing: 13, fair: 13,
-  causes: 13, discard: 14, protection: 14,
-};
-
-/**
- * Whether the cluster can list, purge and redrive messages, and stores headers and delays.
- * @param {WhoAmI} user
- */
-export function hasQueues(user) {
-  return user.feature_level >= LEVEL.queues;
-}
-
-/** @param {WhoAmI} user */
-export function hasAccessKeys(user) {
-  return user.feature_level >= LEVEL.accessKeys;
-}
-
-/**
- * Whether the cluster can act on one message, pause a topic, list consumers and delay for a year, and all nodes report rates.
- * @param {WhoAmI} user
- */
-export function hasQueueControl(user) {
-  return user.feature_level >= LEVEL.oneMessage;
-}
+// What the user may do. This only decides what the page offers: the node checks every request. Pure.
 
 /**
  * Whether the user may read the routes under /v1/cluster.
  * @param {WhoAmI} user
  */
 export function maySeeCluster(user) {
-  return user.admin || user.contract < 3;
+  return user.admin;
 }
 
 /** @param {{grants?: Grant[]}} user @param {string} action */
@@ -54,29 +26,16 @@ export function mayOnSomeTopic(user, action) {
 
 /** @param {WhoAmI} user @param {string} topic */
 export function mayBrowse(user, topic) {
-  return hasQueues(user) && may(user, 'consume', topic);
+  return may(user, 'consume', topic);
 }
 
 /**
- * Whether the user may change, pause, purge and delete the topic, and see its consumers.
+ * Whether the user may change, pause, purge and delete the topic, discard its messages, and see its consumers.
  * @param {WhoAmI} user
  * @param {Topic} topic
  */
 export function mayManage(user, topic) {
   return user.admin || (topic.owner !== undefined && topic.owner === user.username);
-}
-
-/**
- * Whether the cluster counts causes and failures, and redrives by a filter.
- * @param {WhoAmI} user
- */
-export function hasCauses(user) {
-  return user.feature_level >= LEVEL.causes;
-}
-
-/** @param {WhoAmI} user @param {Topic} topic */
-export function mayDiscard(user, topic) {
-  return user.feature_level >= LEVEL.discard && mayManage(user, topic);
 }
 
 /**

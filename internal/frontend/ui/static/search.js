@@ -4,7 +4,7 @@ import {h} from './dom.js';
 import {count, counted} from './format.js';
 import {discard} from './queue-actions.js';
 import {returnCause, startRedrive} from './redrives.js';
-import {hasCauses, may, mayDiscard, mayRedrive} from './rights.js';
+import {may, mayManage, mayRedrive} from './rights.js';
 import {address, currentRoute} from './route.js';
 import {button, muted} from './widgets.js';
 
@@ -50,7 +50,7 @@ export function selectionLine({user, topic: settings, report, causes, messages, 
   const {cause: id, ...others} = conditions;
   const cause = causes.find(one => one.id === id);
   const isWholeCause = cause !== undefined && Object.keys(others).length === 0;
-  const redrives = hasCauses(user) && mayRedrive(user, topic) && !isNarrowed;
+  const redrives = mayRedrive(user, topic) && !isNarrowed;
   if (Object.keys(conditions).length === 0) return null;
   return h('div', {key: 'selection', id: 'selection', class: 'bar'},
     h('p', null,
@@ -63,6 +63,6 @@ export function selectionLine({user, topic: settings, report, causes, messages, 
       ? button(`Send ${count(cause.returnable)} back to ${cause.source}`, () => returnCause(topic, cause, report), {class: 'primary'})
       : messages.some(m => m.state === 'ready' && m.dead_letter) &&
         button('Redrive these…', () => startRedrive(topic, report, {conditions}))),
-    mayDiscard(user, settings) && !isNarrowed && messages.length > 0 &&
+    mayManage(user, settings) && !isNarrowed && messages.length > 0 &&
       button('Discard these…', () => discard(topic, conditions, report)));
 }

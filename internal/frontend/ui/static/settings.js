@@ -2,7 +2,6 @@
 import {h} from './dom.js';
 import {amountOf, durationInput, field, invalid, sizeInput, textInput, textOf} from './form.js';
 import {bytes, count, millis} from './format.js';
-import {LEVEL} from './rights.js';
 import {muted} from './widgets.js';
 
 /**
@@ -14,7 +13,6 @@ import {muted} from './widgets.js';
  * @property {string} empty what an empty field means, in words
  * @property {number | string | boolean | null} [reset] what is sent if a field is emptied
  * @property {number} [unit] that of an empty duration
- * @property {number} [level] the feature level that it needs
  * @property {boolean} [rare] whether the dialog for a new topic folds it away
  * @property {(topic: Topic) => boolean} [fixed] whether an existing topic cannot change it
  */
@@ -33,7 +31,7 @@ const SETTINGS = [
     fixed: topic => topic.deduplication_window_ms !== undefined,
   },
   {
-    name: 'replication_factor', title: 'Copies', kind: 'count', empty: 'default', reset: 0, level: LEVEL.replicas,
+    name: 'replication_factor', title: 'Copies', kind: 'count', empty: 'default', reset: 0,
     about: 'How many nodes store each partition.',
   },
   {
@@ -45,48 +43,48 @@ const SETTINGS = [
     about: 'How long a lease lasts.',
   },
   {
-    name: 'max_deliveries', title: 'Delivery limit', kind: 'count', empty: 'none', reset: 0, level: LEVEL.retries,
+    name: 'max_deliveries', title: 'Delivery limit', kind: 'count', empty: 'none', reset: 0,
     about: 'The failures that make a message a dead letter.',
   },
   {
-    name: 'dead_letter_topic', title: 'Dead-letter topic', kind: 'text', empty: 'none', reset: '', level: LEVEL.retries,
+    name: 'dead_letter_topic', title: 'Dead-letter topic', kind: 'text', empty: 'none', reset: '',
     about: 'An existing topic. It is set together with the limit.',
   },
   {
-    name: 'fair', title: 'Fair', kind: 'switch', empty: 'no', reset: false, level: LEVEL.fair, rare: true, fixed: isOrdered,
+    name: 'fair', title: 'Fair', kind: 'switch', empty: 'no', reset: false, rare: true, fixed: isOrdered,
     about: 'Keys take turns, and priorities count.',
   },
   {
-    name: 'max_in_flight_per_key', title: 'Leases per key', kind: 'count', empty: 'no limit', reset: 0, level: LEVEL.fair, rare: true,
+    name: 'max_in_flight_per_key', title: 'Leases per key', kind: 'count', empty: 'no limit', reset: 0, rare: true,
     fixed: isOrdered, about: 'It makes the topic fair.',
   },
   {
-    name: 'max_rate_per_key', title: 'Rate per key', kind: 'rate', empty: 'no limit', reset: 0, level: LEVEL.fair, rare: true,
+    name: 'max_rate_per_key', title: 'Rate per key', kind: 'rate', empty: 'no limit', reset: 0, rare: true,
     fixed: isOrdered, about: 'Deliveries per second, such as 20 or 0.5. It makes the topic fair.',
   },
   {
-    name: 'ordered', title: 'Ordered', kind: 'switch', empty: 'no', level: LEVEL.ordering, rare: true, fixed: () => true,
+    name: 'ordered', title: 'Ordered', kind: 'switch', empty: 'no', rare: true, fixed: () => true,
     about: 'Each key goes in order, to one consumer at a time.',
   },
   {
-    name: 'deduplication_window_ms', title: 'Deduplication window', kind: 'duration', empty: 'none', reset: 0, level: LEVEL.ordering,
+    name: 'deduplication_window_ms', title: 'Deduplication window', kind: 'duration', empty: 'none', reset: 0,
     rare: true, unit: 60000, fixed: topic => topic.deduplication_window_ms === undefined,
     about: 'A repeat within this time is stored once. It fixes the partition count.',
   },
   {
-    name: 'redelivery_backoff_ms', title: 'Backoff', kind: 'duration', empty: 'none', reset: 0, level: LEVEL.retries, rare: true,
+    name: 'redelivery_backoff_ms', title: 'Backoff', kind: 'duration', empty: 'none', reset: 0, rare: true,
     about: 'The wait after a failed delivery.',
   },
   {
-    name: 'redelivery_backoff_multiplier', title: 'Backoff multiplier', kind: 'decimal', empty: '1', reset: 1, level: LEVEL.queues,
+    name: 'redelivery_backoff_multiplier', title: 'Backoff multiplier', kind: 'decimal', empty: '1', reset: 1,
     rare: true, about: 'Each wait is this many times the one before.',
   },
   {
-    name: 'redelivery_backoff_max_ms', title: 'Longest backoff', kind: 'duration', empty: '12 hours', reset: 0, level: LEVEL.queues,
+    name: 'redelivery_backoff_max_ms', title: 'Longest backoff', kind: 'duration', empty: '12 hours', reset: 0,
     rare: true, unit: 60000, about: 'The limit of a growing backoff.',
   },
   {
-    name: 'min_in_sync', title: 'Copies in sync', kind: 'count', empty: 'default', reset: 0, level: LEVEL.replicas, rare: true,
+    name: 'min_in_sync', title: 'Copies in sync', kind: 'count', empty: 'default', reset: 0, rare: true,
     about: 'How many nodes must sync a message to accept it.',
   },
   {
@@ -98,31 +96,31 @@ const SETTINGS = [
     about: 'The most acks behind the oldest unacked message.',
   },
   {
-    name: 'local_retention_ms', title: 'Local retention', kind: 'duration', empty: 'off', reset: 0, level: LEVEL.tiering, rare: true,
+    name: 'local_retention_ms', title: 'Local retention', kind: 'duration', empty: 'off', reset: 0, rare: true,
     unit: HOUR_MS, about: 'Older messages are only in the object store.',
   },
   {
-    name: 'keep_acked_ms', title: 'Keep settled messages', kind: 'replay', empty: 'off', reset: null, level: LEVEL.freeing, rare: true,
+    name: 'keep_acked_ms', title: 'Keep settled messages', kind: 'replay', empty: 'off', reset: null, rare: true,
     unit: HOUR_MS, about: 'For replay. They go earlier if space is short, unless this is off or for ever.',
   },
   {
-    name: 'max_backlog_messages', title: 'Backlog limit', kind: 'count', empty: 'none', reset: 0, level: LEVEL.freeing, rare: true,
+    name: 'max_backlog_messages', title: 'Backlog limit', kind: 'count', empty: 'none', reset: 0, rare: true,
     about: 'With this many unsettled messages, producers are refused.',
   },
   {
-    name: 'max_size_bytes', title: 'Size limit', kind: 'size', empty: 'none', reset: 0, level: LEVEL.freeing, rare: true,
+    name: 'max_size_bytes', title: 'Size limit', kind: 'size', empty: 'none', reset: 0, rare: true,
     about: 'At this size, producers are refused.',
   },
   {
-    name: 'fanout_only', title: 'Fan-out only', kind: 'switch', empty: 'no', reset: false, level: LEVEL.freeing, rare: true,
+    name: 'fanout_only', title: 'Fan-out only', kind: 'switch', empty: 'no', reset: false, rare: true,
     about: 'A message is settled as soon as all children have it, even if nobody has consumed it.',
   },
   {
-    name: 'protected', title: 'Protected', kind: 'switch', empty: 'no', reset: false, level: LEVEL.protection, rare: true,
+    name: 'protected', title: 'Protected', kind: 'switch', empty: 'no', reset: false, rare: true,
     about: 'Nobody can delete or purge it, or shorten its retention, until an admin turns this off.',
   },
   {
-    name: 'owner', title: 'Owner', kind: 'text', empty: 'none', reset: '', level: LEVEL.oneMessage,
+    name: 'owner', title: 'Owner', kind: 'text', empty: 'none', reset: '',
     about: 'The user who may change, purge and delete the topic.',
   },
 ];
@@ -189,8 +187,7 @@ export class SettingsForm {
   /** @param {WhoAmI} user @param {Queue} [queue] absent for a new topic */
   constructor(user, queue) {
     this.isNew = !queue;
-    this.settings = SETTINGS.filter(s => user.feature_level >= (s.level || 0) && (s.name !== 'owner' || (queue && user.admin)) &&
-      !(queue && s.fixed && s.fixed(queue.topic)));
+    this.settings = SETTINGS.filter(s => (s.name !== 'owner' || (queue && user.admin)) && !(queue && s.fixed && s.fixed(queue.topic)));
     this.before = new Map(this.settings.map(s => [s.name, queue && valueOf(queue.topic, s)]));
     // A broken link is restored by naming the topic again, so that has to count as a change.
     this.linkIsBroken = queue !== undefined &&

@@ -3,7 +3,7 @@ import {readCauses} from './causes.js';
 import {memoized} from './dom.js';
 import {readKeys} from './keys.js';
 import {queuesOf} from './marks.js';
-import {hasAccessKeys, hasCauses, hasQueueControl, mayBrowse, mayManage, maySeeCluster} from './rights.js';
+import {mayBrowse, mayManage, maySeeCluster} from './rights.js';
 import {currentRoute} from './route.js';
 
 export const HISTORY_LIMIT = 200;
@@ -142,7 +142,7 @@ export function addTopicSources(poller, sources, name) {
   /** @type {Source<Consumers>} */
   const consumers = poller.add({
     everyMs: 5000,
-    enabled: () => !currentRoute().tab && hasQueueControl(user()) && details.data !== undefined && mayManage(user(), details.data.topic),
+    enabled: () => !currentRoute().tab && details.data !== undefined && mayManage(user(), details.data.topic),
     read: get => get(`${path}/consumers`),
   });
   /** @type {Source<Keys>} */
@@ -161,7 +161,7 @@ export function addTopicSources(poller, sources, name) {
     everyMs: Infinity,
     enabled: () => {
       const {stats} = queue() || {};
-      return stats !== undefined && stats.backlog > 0 && !hasSources() && hasCauses(user()) && mayBrowse(user(), name);
+      return stats !== undefined && stats.backlog > 0 && !hasSources() && mayBrowse(user(), name);
     },
     read: async get => (await get(`${path}/messages?limit=1`)).messages.some((/** @type {PeekedMessage} */ m) => m.dead_letter),
   });
@@ -169,7 +169,7 @@ export function addTopicSources(poller, sources, name) {
   /** @type {Source<Causes>} */
   const causes = poller.add({
     everyMs: Infinity,
-    enabled: () => currentRoute().tab !== 'settings' && hasDeadLetters() && hasCauses(user()) && mayBrowse(user(), name),
+    enabled: () => currentRoute().tab !== 'settings' && hasDeadLetters() && mayBrowse(user(), name),
     // A count reads every message, so a large backlog must change by a few percent first.
     trigger: () => {
       const {stats} = queue() || {};
@@ -201,7 +201,7 @@ export function addUserSources(poller, sources, name) {
   /** @type {Source<AccessKey[]>} */
   const keys = poller.add({
     everyMs: 5000,
-    enabled: () => hasAccessKeys(user()) && (name === user().username || (accounts.data || []).some(a => a.username === name)),
+    enabled: () => name === user().username || (accounts.data || []).some(a => a.username === name),
     read: get => get(`${userPath(name)}/keys`),
   });
   return {accounts, keys};

@@ -6,7 +6,7 @@ import {field, invalid, textInput, textOf} from './form.js';
 import {counted} from './format.js';
 import {relations} from './marks.js';
 import {showOutcome} from './outcome.js';
-import {LEVEL, patternsOf} from './rights.js';
+import {patternsOf} from './rights.js';
 import {go} from './route.js';
 import {SettingsForm} from './settings.js';
 import {refreshTopics, topicPath} from './sources.js';
@@ -51,7 +51,7 @@ export function createTopic({user, sources}) {
   const hint = user.admin ? 'letters, digits and . _ -' : `you may create ${patternsOf(user, 'create').join(', ')}`;
   const fields = h('div', {class: 'stack'},
     field('Name', hint, textInput('name', {required: true, autofocus: true})),
-    user.feature_level >= LEVEL.freeing && h('label', {class: 'choice'}, h('input', {type: 'checkbox', name: 'jobs'}), JOBS_ABOUT),
+    h('label', {class: 'choice'}, h('input', {type: 'checkbox', name: 'jobs'}), JOBS_ABOUT),
     settings.fields());
   confirm({title: 'New topic', verb: 'Create topic', check: 'the queues', wide: true, body: () => fields}, async form => {
     const name = textOf(form, 'name');
@@ -75,9 +75,9 @@ async function expiryWarnings(name, changes) {
     const {expiring, warnings} = (await request('PATCH', `${topicPath(name)}?dry_run=true`, changes)).data;
     return expiring && (expiring.messages > 0 || !expiring.complete) ? warnings : [];
   } catch (error) {
-    const {status, reasons, message} = /** @type {import('./api.js').ApiError} */ (error);
-    // An older node refuses the dry run itself, with this reason. Any other refusal is that of the change.
-    if (status >= 400 && status < 500 && !(reasons || []).includes('nothing_changed')) throw error;
+    const {status, message} = /** @type {import('./api.js').ApiError} */ (error);
+    // The change itself would be refused too.
+    if (status >= 400 && status < 500) throw error;
     return [`unsettled messages may expire, and could not be counted: ${message}`];
   }
 }

@@ -12,7 +12,7 @@ import {showOutcome} from './outcome.js';
 import {partitionSections} from './partitions.js';
 import {publish, purge} from './queue-actions.js';
 import {redrivesSection, reportEnd, startRedrive} from './redrives.js';
-import {LEVEL, hasCauses, hasQueueControl, hasQueues, may, mayBrowse, mayManage, mayRedrive} from './rights.js';
+import {may, mayBrowse, mayManage, mayRedrive} from './rights.js';
 import {address, currentRoute, tabLink} from './route.js';
 import {settingsList} from './settings.js';
 import {addTopicSources, refreshTopics} from './sources.js';
@@ -21,25 +21,10 @@ import {button, empty, facts, heading, muted, note, panel, readFailure} from './
 
 const FIGURES_SHOWN = ['produced', 'settled', 'failed', 'dead', 'ready', 'leased', 'delayed', 'oldest', 'consumers', 'size'];
 
-/** @param {string} figure @param {WhoAmI} user @param {Topic} topic */
-function isShown(figure, user, topic) {
-  if (figure === 'failed' || figure === 'dead') return hasCauses(user) && (figure === 'failed' || Boolean(topic.dead_letter_topic));
-  return figure !== 'consumers' || hasQueueControl(user);
-}
-
 /** @param {string} id @param {string} title @param {Record<string, string> | undefined} values */
 function annotations(id, title, values) {
   return values && panel({id, title}, h('div', {class: 'details'},
     facts(Object.entries(values).map(([name, value]) => [name, h('code', null, value)]))));
-}
-
-/** @param {WhoAmI} user */
-function levelNote(user) {
-  if (hasQueueControl(user)) return null;
-  const needs = hasQueues(user)
-    ? `Pausing, consumers and actions on single messages need feature level ${LEVEL.oneMessage}.`
-    : `Browsing, purging, redriving, headers and delays need feature level ${LEVEL.queues}.`;
-  return h('p', {id: 'level', class: 'note plain'}, `${needs} The cluster is at level ${user.feature_level}.`);
 }
 
 export class TopicView {
@@ -81,11 +66,10 @@ export class TopicView {
     const manages = mayManage(user, topic);
     return h('div', {id: 'topic-actions', class: 'tools'},
       may(user, 'produce', name) && button('Publish…', () => publish(user, name, report), {key: 'publish'}),
-      manages && hasQueueControl(user) &&
-        button(topic.paused ? 'Resume…' : 'Pause…', () => pauseTopic(name, !topic.paused, report), {key: 'pause'}),
+      manages && button(topic.paused ? 'Resume…' : 'Pause…', () => pauseTopic(name, !topic.paused, report), {key: 'pause'}),
       mayRedrive(user, name) && this.hasDeadLetters(queue) && !(stats && stats.ready === 0 && stats.partitions_unavailable === 0) &&
         button('Redrive all…', () => startRedrive(name, report), {key: 'redrive'}),
-      manages && hasQueues(user) && button('Purge…', () => purge(name, report), {key: 'purge'}),
+      manages && button('Purge…', () => purge(name, report), {key: 'purge'}),
       !may(user, 'produce', name) && !may(user, 'consume', name) &&
         muted('You have no grant to browse or publish the messages of this topic.'));
   }
@@ -94,12 +78,12 @@ export class TopicView {
   overviewTab(page, queue, details) {
     return [
       this.hasDeadLetters(queue) && mayBrowse(page.user, this.name) && [
-        hasCauses(page.user) && causesSection(this.name, this.own.causes),
+        causesSection(this.name, this.own.causes),
         redrivesSection(this.own.redrives, this.report),
       ],
       charts(page.trends.of(queue.topic), !page.sources.backlog.error),
       queue.topic.fair && mayBrowse(page.user, this.name) && keysSection(this.own.keys),
-      hasQueueControl(page.user) && mayManage(page.user, queue.topic) && consumersSection(page, this.own.consumers),
+      mayManage(page.user, queue.topic) && consumersSection(page, this.own.consumers),
       partitionSections(page.sources, queue, details),
     ];
   }
@@ -107,9 +91,8 @@ export class TopicView {
   /** @param {Page} page @param {Queue} queue */
   messagesTab({user}, {topic}) {
     this.messages = this.messages || new MessageList(this.poller, this.name, this.own.redrives, this.report);
-    const id = hasQueueControl(user) ? currentRoute().id : '';
     const causes = this.own.causes.data ? this.own.causes.data.causes : [];
-    return [this.messages.view(user, topic, id, causes), redrivesSection(this.own.redrives, this.report)];
+    return [this.messages.view(user, topic, currentRoute().id, causes), redrivesSection(this.own.redrives, this.report)];
   }
 
   /** @param {Page} page @param {Queue} queue */
@@ -147,13 +130,13 @@ export class TopicView {
     // The details are newer than the list of topics.
     const stats = listed && listed.stats && {...listed.stats, paused: topic.paused};
     const queue = {topic, stats, deadLettersOf: listed ? listed.deadLettersOf : []};
-    const figures = FIGURES_SHOWN.filter(figure => isShown(figure, user, topic));
+    const figures = FIGURES_SHOWN.filter(figure => figure !== 'dead' || topic.dead_letter_topic);
     reportEnd(this.own.redrives.data || [], this.report);
     return [
       heading(['Queues', address('queues')], [name, tags(queue)], this.actions(user, queue)),
       h('div', {key: 'about', id: 'about'},
         relations(queue), readFailure(name, this.own.details), !error && readFailure('the backlog', sources.backlog),
-        problems(queue), levelNote(user)),
+        problems(queue)),
       figureTiles(page, figures, stats && [stats]),
       h('nav', {key: 'tabs', id: 'topic-tabs', class: 'tabs', 'aria-label': 'Parts of the topic'},
         tabLink('Overview', address('topics', name), tab === ''),

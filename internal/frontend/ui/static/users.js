@@ -3,7 +3,7 @@ import {accessKeysSection} from './access-keys.js';
 import {h} from './dom.js';
 import {time} from './format.js';
 import {showOutcome} from './outcome.js';
-import {hasAccessKeys, isAdmin, isRoot, patternsOf, rightsOver} from './rights.js';
+import {isAdmin, isRoot, patternsOf, rightsOver} from './rights.js';
 import {address} from './route.js';
 import {addUserSources} from './sources.js';
 import {ACTIONS, createUser, deleteUser, editGrants, setPassword} from './user-actions.js';
@@ -92,7 +92,7 @@ export class UsersView {
       readFailure('the users', this.own.accounts),
       panel({id: 'grants', title: 'Grants'}, h('dl', {class: 'settings'}, ACTIONS.map(({action, title, about}) =>
         h('div', null, h('dt', null, title), h('dd', {class: 'value'}, patterns(account, action)), h('dd', {class: 'muted'}, about))))),
-      hasAccessKeys(user) && accessKeysSection({name, source: this.own.keys, fresh: this.fresh, mayChange: rights.keys, report}),
+      accessKeysSection({name, source: this.own.keys, fresh: this.fresh, mayChange: rights.keys, report}),
     ];
   }
 

@@ -8,7 +8,7 @@ import {membersSection} from './members.js';
 import {movesSection} from './moves.js';
 import {quarantineSection} from './quarantine.js';
 import {queuesView} from './queues.js';
-import {hasAccessKeys, maySeeCluster} from './rights.js';
+import {maySeeCluster} from './rights.js';
 import {address, currentRoute, tabLink} from './route.js';
 import {summary} from './summary.js';
 import {TopicView} from './topic.js';
@@ -39,5 +39,5 @@ export function navigation(user) {
     maySeeCluster(user) && tabLink('Cluster', address('cluster'), view === 'cluster'),
     user.admin
       ? tabLink('Users', address('users'), view === 'users')
-      : hasAccessKeys(user) && tabLink('Account', address('users', user.username || ''), view === 'users'));
+      : tabLink('Account', address('users', user.username || ''), view === 'users'));
 }

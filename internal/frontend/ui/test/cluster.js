@@ -6,6 +6,7 @@ const {freePort, kill, launch, scratch, until} = require('./processes.js');
 
 // The password is not ASCII, to test how the page encodes it.
 const PASSWORD = 'pässword-✓';
+const LOGIN = `Basic ${Buffer.from(`admin:${PASSWORD}`).toString('base64')}`;
 const JSON_TYPE = 'application/json';
 
 /** Starts one node, and returns it once it has logged the address of its status page. */
@@ -34,7 +35,7 @@ async function ready(node) {
 async function call(node, method, target, body, headers = {}) {
   const response = await fetch(node.origin + target, {
     method,
-    headers: {'Authorization': `Basic ${Buffer.from(`admin:${PASSWORD}`).toString('base64')}`, 'Content-Type': JSON_TYPE, ...headers},
+    headers: {'Authorization': LOGIN, 'Content-Type': JSON_TYPE, 'X-Narad-Client': 'test', ...headers},
     body: typeof body === 'object' ? JSON.stringify(body) : body,
   });
   const text = await response.text();
@@ -68,6 +69,7 @@ class Cluster {
         NARAD_CLUSTER_ADDR: this.peers.get(id),
         NARAD_CLUSTER_PEERS: peers,
         NARAD_CLUSTER_SECRET: 'the secret of the test cluster, long enough',
+        NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT: 'true',
         ...this.env,
         ...this.envOf(id),
       }));
@@ -75,7 +77,6 @@ class Cluster {
     for (const id of ids) await ready(this.nodes.get(id));
     await until('every member to be registered', async () =>
       (await this.call('GET', '/v1/cluster/members')).members.length === this.nodes.size);
-    await until('the feature level of plans', () => this.call('GET', '/v1/cluster/layout'));
   }
 
   /** The first node. The browser and call() use it. */

@@ -45,7 +45,6 @@ function addConsoleSteps(helpers) {
 
   step('the address of a topic outlasts the login, and back and forward work', async () => {
     await cluster.start('n1', 'n2', 'n3');
-    await until('feature level 13', async () => (await cluster.call('GET', '/v1/whoami')).feature_level >= 13);
     await cluster.call('POST', '/v1/topics', {name: 'mail-dead', partitions: 3, replication_factor: 3});
     await cluster.call('POST', '/v1/topics', {
       name: 'mail', partitions: 3, replication_factor: 3, retention_ms: -1, visibility_timeout_ms: 600000,
@@ -53,7 +52,7 @@ function addConsoleSteps(helpers) {
     });
     ids = await produceTo(cluster.first, 'mail', Array.from({length: 10}, (_, i) => ({payload: {to: MARKUP, i}, partition: 0})));
     const rejected = await until('three messages', () => api('GET', 'mail/consume?partition=0&max=3'));
-    for (const m of rejected) await api('POST', `mail/ack?mode=reject&receipt_handle=${m.receipt_handle}`);
+    for (const m of rejected.messages) await api('POST', `mail/ack?mode=reject&receipt_handle=${m.receipt_handle}`);
     await until('the dead letters to leave', async () => (await peek('mail')).length === 7);
     await api('GET', 'mail/consume?partition=0', undefined, {'X-Narad-Client': MARKUP});
 

@@ -44,7 +44,7 @@ function responses({suffix, replicated}, round) {
   };
   const silent = [{node: node(2), error: text('timeout')}];
   return {
-    '/v1/whoami': () => ({security: false, admin: true, contract: 2, time_ms: Date.now(), feature_level: 12}),
+    '/v1/whoami': () => ({security: false, admin: true, time_ms: Date.now()}),
     '/v1/cluster/members': () => ({leader: node(0), members}),
     '/v1/cluster/moves': () => ({
       moves: range(MOVES, i => ({...move(i), ...(unusual[i] || {report})})),
@@ -84,7 +84,7 @@ function responses({suffix, replicated}, round) {
       topics: range(TOPICS, t => ({
         name: topic(t), partitions: PARTITIONS_EACH, partitions_unavailable: t === 0 ? 1 : 0, backlog: t, in_flight: 0, size_bytes: t,
         ready: t, delayed: 0, oldest_age_seconds: t, oldest_ready_age_seconds: t, produced_per_second: t / 10, settled_per_second: 0,
-        consumers: 1,
+        failed_per_second: 0, consumers: 1,
       })),
     }),
   };
@@ -175,6 +175,7 @@ function smallCluster() {
       topics: topics.map((topic, i) => ({
         ...topic, partitions_unavailable: 1 - i, backlog: i ? 0 : 7, in_flight: 0, size_bytes: 0, oldest_age_seconds: 0,
         ready: i ? 0 : 7, delayed: 0, oldest_ready_age_seconds: 0, produced_per_second: 0, settled_per_second: 0, consumers: 1,
+        failed_per_second: 0,
       })),
     },
   };

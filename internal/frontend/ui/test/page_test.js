@@ -190,11 +190,11 @@ step('it fits a narrow screen, and has a dark scheme', async () => {
   await browser.emulate(WIDE);
 });
 
-step('a user without admin rights sees the move, and cannot act', async () => {
+step('a user without admin rights neither sees the move nor can abort it', async () => {
   await switchUser(VIEWER.username, VIEWER.password);
   await browser.shows('#user', 'not an admin');
-  await browser.shows(row('moves', move.id), '→ n4');
-  assert.equal(await browser.count('#moves button'), 0);
+  await browser.shows('main', 'Only admins may see members and moves');
+  assert.equal(await browser.count('#moves'), 0);
   const status = await browser.run(async (target, {username, password}) => {
     const headers = {'Authorization': `Basic ${btoa(`${username}:${password}`)}`, 'Content-Type': 'application/json'};
     return (await fetch(target, {method: 'POST', headers, credentials: 'omit'})).status;
@@ -292,7 +292,7 @@ step('when its own node dies, the page keeps the old data and says so', async ()
 step('the page follows a move of replicas between zones, from its start to its end', async () => {
   const zoned = new Cluster(binary, {}, id => `zoned-${id}`, id => ({NARAD_CLUSTER_ZONE: `zone-${id}`}));
   await zoned.start('n1', 'n2', 'n3', 'n4');
-  await until('the feature level of replicas', () => zoned.call('POST', '/v1/topics', {name: 't', partitions: 3, replication_factor: 3}));
+  await zoned.call('POST', '/v1/topics', {name: 't', partitions: 3, replication_factor: 3});
   await zoned.fill('t', 2400, 8000);  // far more than the first chunk, which the throttle lets through
   await zoned.call('PUT', '/v1/cluster/throttle', {max_bytes_per_second: 2048});
   const [{partitions: [{replicas}]}] = (await zoned.call('GET', '/v1/cluster/layout')).topics;
@@ -337,8 +337,8 @@ step('over TLS and with security off, it needs no login and can act', async () =
   kill(node.child);
 });
 
-step('with http.contract 3, an admin can act and other users see only their topics', async () => {
-  alone = await startNode(binary, path.join(scratch, 'contract-3'), {NARAD_HTTP_CONTRACT: '3'});
+step('an admin can act and other users see only their topics', async () => {
+  alone = await startNode(binary, path.join(scratch, 'alone'), {});
   await ready(alone);
   await call(alone, 'POST', '/v1/users', VIEWER);
   for (const name of ['orders', 'salaries']) await call(alone, 'POST', '/v1/topics', {name});
@@ -400,7 +400,7 @@ step('a partition that was never used is empty everywhere, even if its owner is 
   await browser.open(`${small.page}#/cluster`);
   await browser.shows('#summary', /2 on members that are dead, 1 of them never used .* 1 partition not counted/);
   await browser.goTo('queues');
-  await browser.shows(row('topics', 'unused'), 'unused 0 0 0 0 0 – ≥ 1 1 0 B 0');
+  await browser.shows(row('topics', 'unused'), 'unused 0 0 0 0 0 0 – ≥ 1 1 0 B 0');
   await browser.click('#topics a', 'unused');
   await browser.shows('[aria-label="partitions of unused"]', 'n4 dead never used 0 0 0 0 0 0 B');
   await browser.goTo('topics/orders');

@@ -42,7 +42,6 @@ function addQueueSteps(helpers) {
   step('a reload keeps the login, but only in its tab', async () => {
     node = await startNode(binary, path.join(scratch, 'queue'), {});
     await ready(node);
-    await until('the feature level of queues', async () => (await call(node, 'GET', '/v1/whoami')).feature_level >= 12);
     await call(node, 'POST', '/v1/users', WORKER);
     for (const topic of [
       {name: 'busy'}, {name: 'jobs-dead'},
@@ -131,7 +130,7 @@ function addQueueSteps(helpers) {
   });
 
   step('a dead letter shows its origin, and a redrive returns it', async () => {
-    const messages = await api('GET', 'jobs/consume?partition=2&max=20');
+    const {messages} = await api('GET', 'jobs/consume?partition=2&max=20');
     const reason = encodeURIComponent(MARKUP);
     for (const m of messages) await api('POST', `jobs/ack?mode=reject&reason=${reason}&receipt_handle=${m.receipt_handle}`);
     await until('the dead letters', async () => (await peek('jobs-dead')).length === 20);
@@ -214,7 +213,6 @@ function addQueueSteps(helpers) {
   });
 
   step('messages that wait behind their key are counted and marked', async () => {
-    await until('feature level 13', async () => (await call(node, 'GET', '/v1/whoami')).feature_level >= 13);
     await call(node, 'POST', '/v1/topics', {name: 'accounts', partitions: 1, ordered: true, visibility_timeout_ms: 3600000});
     // The ids make it safe to repeat a request that a slow node has not confirmed in time.
     const send = (...events) => until('the messages to be stored', () =>
@@ -356,7 +354,7 @@ function addQueueSteps(helpers) {
       refusals: [`bad ${MARKUP}`], unavailable_partitions: [3], problem: 'node n4 is down', missing_ids: [MARKUP],
     }]};
     await browser.open(mock.page);
-    await browser.shows(row('topics', 'orders'), /≥ 0 ≥ 0 ≥ 7 ≥ 0 ≥ 0 .* ≥ 7 1 of 4 .* the backlog is incomplete/);
+    await browser.shows(row('topics', 'orders'), /≥ 0 ≥ 0 ≥ 0 ≥ 7 ≥ 0 ≥ 0 .* ≥ 7 1 of 4 .* the backlog is incomplete/);
     await open('orders');
     await browser.shows('#rates-chart', 'No figures yet');
     await browser.shows('#consumers', /The consumers on n4 could not be read.* the other nodes/);
@@ -407,47 +405,9 @@ function addQueueSteps(helpers) {
     await confirm('Delete');
     await browser.shows('#outcome', 'Deleted 3 messages.');
     assert.deepEqual(asked, ['a', 'b', 'b', 'c']);
-  }, /messages\/b.* 503/);
-
-  step('below feature level 12, the page offers nothing that needs it', async () => {
-    mock.bodies['/v1/whoami'] = {security: false, admin: true, contract: 2, time_ms: Date.now(), feature_level: 11};
-    mock.bodies['/v1/topics/orders/messages'] = {
-      messages: [{id: 'old', partition: 0, offset: 0, timestamp: 1, state: 'ready', delivery_count: 0, payload: 'eA=='}],
-      next_page_token: '', unavailable_partitions: [],
-    };
-    for (const topic of mock.bodies['/v1/backlog'].topics) delete topic.consumers;
-    await browser.goTo('queues');
-    await reload();
-    await browser.shows(row('topics', 'unused'), 'unused ≥ 0 ≥ 0 0 0 0 – 1 0 B');
-    assert.doesNotMatch(await browser.text('#topics thead, #topics select'), /consumers|Paused/i);
-    await open('orders');
-    await browser.shows('#topic-actions, #level', /^Publish… Purge… Pausing, .* need feature level 12\. .* 11\.$/);
-    assert.equal(await browser.count('#consumers'), 0);
-    await browse();
-    await listed(1);
-    assert.equal(await browser.count('#message-actions, #messages [type=checkbox], #messages [name=message]'), 0);
-    await act('Publish…');
-    await fill({payload: 'x', due: 'delay', delay: '8', delay_unit: '86400000'});
-    await browser.click('dialog[open] button', 'Publish');
-    await browser.shows('dialog [role=alert]', 'at most 7 days');
-    await confirm('Close');
-  });
-
-  step('below the feature level of queues, the page says so and only publishes', async () => {
-    mock.bodies['/v1/whoami'] = {security: false, admin: true, contract: 2, time_ms: Date.now(), feature_level: 9};
-    mock.bodies['/v1/topics/orders/produce/batch'] = {accepted: 1};
-    await reload();
-    await open('orders');
-    await browser.shows('#topic-actions, #topic-tabs, #level',
-      /^Publish… Browsing, .* need feature level 10\. The cluster is at level 9\. Overview Settings$/);
-    await act('Publish…');
-    assert.equal(await browser.count('dialog [name=headers], dialog [name=delay]'), 0);
-    await browser.press('x');
-    await confirm('Publish');
-    await browser.shows('#outcome', 'Published the message.');
     await browser.open('about:blank');
     kill(node.child);
-  });
+  }, /messages\/b.* 503/);
 }
 
 module.exports = {addQueueSteps};

@@ -52,7 +52,6 @@ async function prepare(queue) {
 
 async function main(file) {
   await cluster.start('n1', 'n2', 'n3');
-  await until('feature level 12', async () => (await cluster.call('GET', '/v1/whoami')).feature_level >= 12);
   for (const queue of QUEUES) await prepare(queue);
 
   const browser = new Browser();
