@@ -512,10 +512,10 @@ groups:
           # See: [Quarantine](operate/recovery.md#a-copy-is-quarantined)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradpartitionforcepromoted
       - alert: NaradDecommissionBlocked
-        # The first selector has the reasons that need an operator, by their names in both HTTP contracts.
+        # The first selector has the reasons that need an operator.
         # The other reasons are normal steps of a drain, and count only while no move copies data.
         expr: |
-          max by (job, node) (narad_decommission_blocked{reason=~"dead_owner|owner_dead|min_voters|below_min_voters|no_live_majority|no_healthy_majority|no_receivers?"}) > 0
+          max by (job, node) (narad_decommission_blocked{reason=~"owner_dead|below_min_voters|no_healthy_majority|no_receivers"}) > 0
           or (max by (job, node) (narad_decommission_blocked) > 0 unless on (job) rate(narad_moves_bytes_total[10m]) > 0)
         for: 1h
         labels:

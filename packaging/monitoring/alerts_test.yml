@@ -484,7 +484,7 @@ tests:
   - name: NaradDecommissionBlocked
     interval: 1m
     input_series:
-      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n3",reason="dead_owner"}', values: 1x65}
+      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n3",reason="owner_dead"}', values: 1x65}
     promql_expr_test:
       - expr: ALERTS{alertstate="firing"}
         eval_time: 61m
@@ -493,8 +493,8 @@ tests:
   - name: NaradDecommissionBlocked while data moves only for a reason that needs an operator
     interval: 1m
     input_series:
-      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n1",reason="owns_partitions"}', values: 1x200}
-      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n1",reason="is_leader"}', values: 1x200}
+      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n1",reason="move_budget_full"}', values: 1x200}
+      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n1",reason="leader_transfer"}', values: 1x200}
       - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n3",reason="below_min_voters"}', values: 1x120 0x80}
       - {series: 'narad_moves_bytes_total{job="narad",instance="n2"}', values: 0+1000x120 120000x80}
     promql_expr_test:
@@ -758,7 +758,7 @@ tests:
       - {series: 'narad_moves_inflight{job="narad",instance="n1"}', values: 1x90}
       - {series: 'narad_moves_bytes_total{job="narad",instance="n1"}', values: 0+500x90}
       - {series: 'narad_moves_total{job="narad",instance="n1",outcome="completed"}', values: 0+1x90}
-      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n3",reason="dead_owner"}', values: 1x10 0x80}
+      - {series: 'narad_decommission_blocked{job="narad",instance="n1",node="n3",reason="owner_dead"}', values: 1x10 0x80}
       - {series: 'narad_fanout_lag_messages{job="narad",instance="n1",parent="orders",child="audit",partition="0"}', values: 20000x90}
       - {series: 'narad_fanout_due_lag_seconds{job="narad",instance="n1",parent="orders",child="audit",partition="0"}', values: 0x90}
       - {series: 'narad_fanout_child_dropped_messages{job="narad",instance="n1",parent="orders",child="audit"}', values: 4x90}
