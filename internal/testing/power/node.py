@@ -63,6 +63,7 @@ class Node:
             "NARAD_CLUSTER_ADDR": f"{HOST}:{peer_ports[self.name]}",
             "NARAD_CLUSTER_PEERS": ",".join(f"{name}@{HOST}:{port}" for name, port in peer_ports.items()),
             "NARAD_CLUSTER_SECRET": SECRET,
+            "NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT": "true",
             "NARAD_ADMIN_PASSWORD": SECRET,
             "NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR": "3",
         }

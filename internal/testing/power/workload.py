@@ -88,7 +88,8 @@ class Workload:
         return random.choice(self.nodes).request(method, "/v1" + path, body)
 
     def create(self, topic: str) -> bool:
-        settings = {"name": topic, "partitions": 3, "visibility_timeout_ms": 3000, **TOPICS.get(topic, {})}
+        # With a backoff, the jobs that fail until the end would outlast the final drain.
+        settings = {"name": topic, "partitions": 3, "visibility_timeout_ms": 3000, "redelivery_backoff_ms": 0, **TOPICS.get(topic, {})}
         return self.request("POST", "/topics", settings)[0] in (201, 409)
 
     def produce(self, topic: str) -> None:

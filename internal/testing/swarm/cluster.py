@@ -31,7 +31,6 @@ class Cluster:
         store = directory / "store"
         store.mkdir()
         self.settings = {
-            "NARAD_DEFAULTS": "0.14.0",  # the clients use the HTTP contract of these defaults
             "NARAD_LOG_FORMAT": "text",
             "NARAD_SECURITY_ENABLED": "false",
             "NARAD_SECURITY_ALLOW_INSECURE_CLUSTER": "true",

@@ -62,9 +62,6 @@ def kill_nodes(cluster: Cluster) -> None:
 
 def run(cluster: Cluster, operator: Operator, arguments: argparse.Namespace) -> None:
     cluster.start(cluster.members)
-    # A new cluster refuses these settings until it has raised its feature level.
-    probe = {"name": "first", "partitions": 1, "fair": True, "local_retention_ms": 1000}
-    wait_until(lambda: cluster.call("POST", "/v1/topics", probe).status == 201, 20)
     plan = Plan(arguments.seed, now() + arguments.seconds, operator.actions, arguments.always, arguments.without)
     families = [Family(cluster, plan, number, list(OPTIONAL_OPERATIONS)) for number in range(arguments.families)]
     clients = [threading.Thread(target=run_client, args=[family], name=family.name, daemon=True) for family in families]

@@ -205,11 +205,8 @@ class Node:
         return True
 
     def is_usable(self) -> bool:
-        """Whether the node is ready, knows the admin, and has enabled all its features."""
-        if not is_ready(self.sqs_url, self.ca_file):
-            return False
-        response = self.request("GET", "/v1/cluster/features")
-        return response.status == 200 and bool(response.json()["feature_level"] == response.json()["supported_feature_level"])
+        """Whether the node is ready, and knows the admin."""
+        return is_ready(self.sqs_url, self.ca_file) and self.request("GET", "/v1/whoami").status == 200
 
 
 class Cluster(ExitStack):
@@ -221,7 +218,11 @@ class Cluster(ExitStack):
         self.nodes = [Node(f"n{number}", self, settings or {}) for number in range(1, size + 1)]
         peers = ",".join(f"{node.name}@{node.settings['NARAD_CLUSTER_ADDR']}" for node in self.nodes)
         for node in self.nodes if size > 1 else []:
-            node.settings |= {"NARAD_CLUSTER_PEERS": peers, "NARAD_CLUSTER_SECRET": "the secret of the test cluster, long enough"}
+            node.settings |= {
+                "NARAD_CLUSTER_PEERS": peers,
+                "NARAD_CLUSTER_SECRET": "the secret of the test cluster, long enough",
+                "NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT": "true",
+            }
 
     def reserve_address(self) -> str:
         """Returns a free address on loopback.
