@@ -286,7 +286,6 @@ Task<std::size_t> Balancer::start_moves(std::vector<metastore::SetTarget> moves,
 // Gives the move slots that the planner has left to the queued entries of operators' plans.
 Task<void> Balancer::advance_plans() {
   const metastore::ViewPtr view = consensus_.view();
-  if (view->feature_level < kPlansFeatureLevel) co_return;
   const metastore::PlanSlots slots{free_move_slots(*view, options_.planner.in_flight_max),
                                    options_.planner.unused_max,
                                    with_capacities({}, *view, leadership_.capacities, {}).capacity};

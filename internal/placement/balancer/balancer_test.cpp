@@ -451,7 +451,6 @@ TEST_F(Balance, ManyPartitions_DelayThePassForANewTopicButNotForAMember) {
   begin(3);
   w().raft_group.checks = false;                                 // each would read all partitions
   for (int i = 0; i < 500; ++i) create(cat("t", i), 99, false);  // 20 µs for each: a second
-  state().feature_level = kReplicaMovesFeatureLevel;
   const auto delay_of_pass = [&](const std::string& topic, const std::function<void()>& then) {
     const std::uint64_t passes = report().passes;
     const Nanos began = w().machine("n1").clock().mono();
@@ -484,7 +483,6 @@ TEST_F(Balance, NewLeader_StartsItsReportAfresh) {
 
 TEST_F(Balance, OperatorsPlan_RunsWithinTheLimitAndEndsWithoutACounterMove) {
   begin(3);
-  state().feature_level = kPlansFeatureLevel;
   create("orders", 18);
   metastore::RecordPlanPart part;
   part.header.request_id = 1;

@@ -1,8 +1,7 @@
 // The part of Operations that removes a Raft server that has no member record.
 //
-// Such a server reports no release, so it keeps the feature level from rising. The call to the
-// leader therefore cannot wait for a level. It writes only a Raft configuration change, which every
-// release can read.
+// Such a server reports no release, so it keeps the feature level from rising. Its removal is only
+// a change of the Raft configuration, which needs no level.
 #include <utility>
 
 #include "internal/cluster/membership/controller.h"
@@ -16,7 +15,6 @@ namespace {
 
 // The status of every error that the leader returns. The body has the error's code.
 constexpr int kRefused = 409;
-constexpr int kUnknownRoute = 400;
 
 Error leader_changed() { return {Errc::unavailable, "the leader has just changed: try again"}; }
 
@@ -37,11 +35,6 @@ Task<Result<ForgottenServer>> Operations::forget(std::string node) {
                                       options_.pass_deadline));
   if (response.status == 200) co_return wire::decode_forgotten_server(response.body);
   if (response.status == kRefused) co_return wire::decode_error(response.body);
-  if (response.status == kUnknownRoute) {
-    co_return Error(
-        Errc::unavailable,
-        cat("leader ", raft.leader, " runs a release that cannot forget a server: upgrade it"));
-  }
   co_return Error(Errc::unavailable, cat("leader ", raft.leader,
                                          " responded: ", wire::decode_error(response.body).text()));
 }

@@ -33,19 +33,21 @@ Task<Result<void>> register_alone(Env& env, metastore::Metastore& metastore, Lon
     metastore::Command command = found;
     NARAD_CO_TRY(co_await commit_alone(metastore, std::move(command)));
   }
+  // The raise comes first, because the metastore takes no other entry at a level that is too old.
   if (metastore.view()->feature_level < self.release.feature_level) {
     metastore::Command raise = metastore::RaiseFeatureLevel{self.release.feature_level,
                                                             metastore.view()->versions.members};
     NARAD_CO_TRY(co_await commit_alone(metastore, std::move(raise)));
   }
   metastore::RegisterMember member;
-  metastore::set_release(member, *metastore.view(), self.release);
+  member.version = self.release.version;
+  member.feature_level = self.release.feature_level;
   member.id = self.id;
   member.http_addr = self.http_addr;
   member.cluster_addr = self.cluster_addr;
   member.boot_id = to_hex16(env.random.next());
   member.disks = self.disks;
-  metastore::set_disk_paths(member, *metastore.view(), self.disk_paths);
+  member.disk_paths = self.disk_paths;
   member.now = env.clock.wall_millis();
   metastore::Command command = std::move(member);
   NARAD_CO_TRY(co_await commit_alone(metastore, std::move(command)));

@@ -27,7 +27,7 @@ class SourceCalls : public transfer::ReadCalls {
 inline constexpr Nanos kStatusDeadline = std::chrono::seconds(1);
 
 // Calls with which a destination decides when and how fast to copy. No record's safety depends on
-// their results. Calls to another node need feature level 4.
+// their results.
 class StatusCalls {
  public:
   virtual ~StatusCalls() = default;

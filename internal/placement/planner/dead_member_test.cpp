@@ -2,7 +2,6 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/placement/planner/members_for_test.h"
 
 namespace narad::placement {
@@ -14,7 +13,6 @@ using ::testing::HasSubstr;
 class DeadMember : public ::testing::Test, public MembersFixture {
  protected:
   DeadMember() : MembersFixture(5) {
-    state.feature_level = kPartialFailuresFeatureLevel;
     metastore::CreateTopic c;
     c.name = "t";
     c.incarnation = Incarnation(7);

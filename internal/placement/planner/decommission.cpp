@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/holders.h"
 #include "internal/placement/planner/targets.h"
 #include "pkg/base/assert.h"
@@ -232,7 +231,7 @@ class DrainCheck {
   // Returns the fewest mirrors that a message of the dead member can have. A topic's min_in_sync
   // must have been above 1 by the member's last heartbeat.
   std::size_t fewest_mirrors() const {
-    if (state_.topics.size() == 0 || state_.feature_level < kReplicaMovesFeatureLevel) return 0;
+    if (state_.topics.size() == 0) return 0;
     std::size_t fewest = SIZE_MAX;
     state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
       const bool mirrored = row->topic.mirrored_since < member_.stamp;
@@ -247,10 +246,8 @@ class DrainCheck {
     state_.members.for_each([&](const auto& m) {
       if (m->id != id() && m->status == MemberStatus::dead) gone.push_back(m->id);
     });
-    const RaftIndex outlived =
-        state_.feature_level >= kPartialFailuresFeatureLevel ? member_.outlived : member_.stamp;
     state_.tombstones.for_each([&](const auto& t) {
-      if (!t->was_empty && t->removed_at > outlived) gone.push_back(t->id);
+      if (!t->was_empty && t->removed_at > member_.outlived) gone.push_back(t->id);
     });
     return gone;
   }

@@ -16,7 +16,7 @@ namespace narad::placement {
 namespace {
 
 struct WithFaults : MembersFixture {
-  WithFaults() : MembersFixture(3) { state.feature_level = kDiskFaultsFeatureLevel; }
+  WithFaults() : MembersFixture(3) {}
   // Registers the member as the leader does for a heartbeat.
   void report(const std::string& id, std::string_view fault, const std::string& disk = "d") {
     metastore::RegisterMember entry{id, "h", "c", "b", {disk}, UnixMillis(1)};
@@ -145,16 +145,6 @@ TEST(DiskFaults, Reset_GoesToAHealthyMemberOrOnRequestToItsOwner) {
   EXPECT_EQ(goes_to(""), "n2");
   EXPECT_EQ(goes_to("n1"), "");
   EXPECT_EQ(goes_to("n3"), "n3");
-}
-
-TEST(DiskFaults, BelowTheirFeatureLevel_AreNotStored) {
-  metastore::RegisterMember entry{"n1", "h", "c", "b", {"d"}, UnixMillis(1)};
-  WithFaults f;
-  metastore::set_disk_faults(entry, f.state, {"read_only"});
-  EXPECT_EQ(metastore::level_needed(entry), kDiskFaultsFeatureLevel);
-  f.state.feature_level = kDiskFaultsFeatureLevel - 1;
-  f.report("n1", disk_fault::kReadOnly);
-  EXPECT_TRUE(f.member("n1").disk_faults.empty());
 }
 
 }  // namespace

@@ -9,7 +9,6 @@
 #include "internal/cluster/metastore/rules/fault_rules.h"
 #include "internal/cluster/metastore/rules/plan_rules.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/planner/related_topics.h"
 #include "internal/placement/planner/targets.h"
@@ -66,8 +65,6 @@ std::string replicated_text(const State& state, const Assignment& a) {
     return cat("the replicas are moving to ", joined(nodes_in(a.goal)), " (move ", a.move_id,
                state.paused(a) ? "); the move is paused" : ")");
   }
-  if (state.feature_level < kReplicaMovesFeatureLevel)
-    return std::string(metastore::kReplicasNeedUpgrade);
   if (a.pinned)
     return "the partition is pinned: a replica moves only if it is lost, or its node or disk is "
            "drained";
@@ -94,8 +91,8 @@ std::string decision_text(const State& state, const MovePlan& plan, const Explai
       return cat(why, ": the partition stays");
     case Verdict::pinned:
       return cat("an operator pinned the partition to ", a.owner_node,
-                 " or moved it there: it stays until that node or its disk is drained",
-                 a.pinned ? ", or until it is released with narad cluster unpin" : "");
+                 " or moved it there: it stays until that node or its disk is drained, or until it "
+                 "is released with narad cluster unpin");
     case Verdict::held:
       return "an operator aborted its last move, so the planner skips it for five minutes";
     case Verdict::dead_owner:
@@ -195,7 +192,7 @@ Explanation explain_partition(const State& state, const MovePlan& plan,
   out.verdict = to_string(e.verdict);
   out.text = decision_text(state, plan, e, a);
   out.would_go_to = e.to;
-  out.pinned = pinned_partitions(state).contains(partition);
+  out.pinned = a.pinned;
   add_queued_entry(state, a, e, out);
   out.copies = copies_of(state, partition);
   out.colocated = colocation_text(state, plan, e, out);

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/rules/apply.h"
+#include "internal/core/model/feature_level.h"
 #include "internal/placement/planner/decommission.h"
 #include "pkg/base/text.h"
 
@@ -18,6 +19,7 @@ struct MembersFixture {
   DrainInputs inputs;
 
   explicit MembersFixture(int voters, int learners = 0) {
+    state.feature_level = kSupportedFeatureLevel;
     std::vector<raft::Member> members;
     for (int i = 1; i <= voters + learners; ++i) {
       const std::string id = cat("n", i);

@@ -68,7 +68,7 @@ class Planner {
     });
     plan_.explained.reserve(partitions);
     for (const metastore::TopicRow* topic : topics_) count(*topic);
-    if (state_.feature_level >= kPlansFeatureLevel) relieve_disks();
+    relieve_disks();
     empty_draining_disks();
     share_out();
     choose();
@@ -149,7 +149,7 @@ class Planner {
   Verdict classify(Item item) {
     const std::string owner = item.row->owner_node;
     const bool held = limits_.held.contains(item.partition);
-    const bool pinned = item.row->pinned || limits_.pinned.contains(item.partition);
+    const bool pinned = item.row->pinned;
     if (auto it = receivers_.find(owner); it != receivers_.end()) {
       // It puts no load on its owner, so it does not count towards the owner's share.
       if (lost_disk(item, *it->second.member)) return Verdict::disk_missing;

@@ -13,9 +13,9 @@
 //
 // Among the plans with the fewest moves, it prefers one that keeps related partitions (replicas.h)
 // on different nodes, then one that spreads each topic evenly, and then one that evens out the
-// nodes' bytes (internal/placement/spread). From kPlansFeatureLevel on, it also empties draining
-// disks and relieves full ones. While an operator's plan runs, it moves nothing only to even out
-// the counts.
+// nodes' bytes (internal/placement/spread). It also empties draining disks and relieves full ones.
+// While an operator's plan runs, it moves nothing only to even out the counts. A pinned partition
+// moves only if its owner or its disk is drained.
 #include <algorithm>
 #include <cstdint>
 #include <map>
@@ -62,9 +62,6 @@ struct PlannerLimits {
   std::size_t unused_max = 256;
   // Partitions that stay in place for a while because an operator aborted their move.
   std::set<TopicPartition> held{};
-  // Partitions that are treated as pinned although Assignment::pinned is not set. A pinned
-  // partition moves only if its owner or its disk is drained.
-  std::set<TopicPartition> pinned{};
   // Disks, as (node, disk), that recently rejected a move for lack of space. They receive nothing.
   std::set<std::pair<std::string, std::string>> full{};
   // Free bytes per (node, disk) and bytes per partition, where known (capacity.h).

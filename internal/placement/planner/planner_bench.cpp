@@ -38,7 +38,7 @@ void join(metastore::State& state, int n, int zones = 0) {
 
 metastore::State cluster(bool used, std::uint32_t copies = 0, int zones = 0) {
   metastore::State state;
-  if (copies > 0) state.feature_level = kReplicaMovesFeatureLevel;
+  state.feature_level = kSupportedFeatureLevel;
   for (int n = 0; n < kNodes; ++n) join(state, n, zones);
   for (int t = 0; t < kTopics; ++t) {
     metastore::CreateTopic c;

@@ -7,6 +7,7 @@
 
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/metastore/rules/plan_rules.h"
+#include "internal/core/model/feature_level.h"
 #include "internal/placement/planner/explain.h"
 #include "internal/placement/planner/related_topics.h"
 #include "internal/placement/planner/round_robin.h"
@@ -22,6 +23,7 @@ using ::testing::HasSubstr;
 
 // A cluster that is changed by entries only, as the real one.
 struct PlannedCluster {
+  PlannedCluster() { state.feature_level = kSupportedFeatureLevel; }
   State state;
   bool checks = true;  // after every entry
   bool run(const metastore::Command& command) {
@@ -80,7 +82,6 @@ struct PlannedCluster {
   std::string place(const std::string& topic, std::uint32_t p) const {
     return cat(row(topic, p).owner_node, ":", row(topic, p).owner_disk);
   }
-  void raise_level() { state.feature_level = kPlansFeatureLevel; }
   void pin(const std::string& topic, std::uint32_t p, bool pinned = true) {
     ASSERT_TRUE(run(metastore::SetPins{topic, row(topic, p).incarnation, {p}, pinned}));
   }
@@ -302,15 +303,13 @@ TEST(Planner, PLN_5_WhatAnOperatorHasPutSomewhere_StaysUntilThatNodeDrains) {
   PlannedCluster c;
   for (const char* id : {"a", "b", "c", "d"}) c.join(id);
   c.create("orders", 12);
-  PlannerLimits limits;
   for (std::uint32_t p = 0; p < 12; ++p) {
-    const Assignment& a = *c.state.assignment("orders", PartitionId(p));
-    if (a.owner_node == "b") limits.pinned.insert({"orders", PartitionId(p)});
+    if (c.row("orders", p).owner_node == "b") c.pin("orders", p);
   }
   c.join("e");
-  for (const auto& move : plan_moves(c.state, limits).moves) EXPECT_NE(move.owner_node, "b");
+  for (const auto& move : plan_moves(c.state).moves) EXPECT_NE(move.owner_node, "b");
   c.drain("b");
-  const MovePlan plan = plan_moves(c.state, limits);
+  const MovePlan plan = plan_moves(c.state);
   const auto from_b = std::count_if(plan.moves.begin(), plan.moves.end(),
                                     [](const auto& m) { return m.owner_node == "b"; });
   EXPECT_EQ(from_b, 3);
@@ -510,7 +509,7 @@ TEST(Planner, NewPartitionsStay_WhereAnOperatorPutThemOrOnlyALargeOneWasRefused)
   EXPECT_TRUE(plan_moves(c.state, refused).moves.empty());
   PlannerLimits ordered;
   ordered.capacity[{"b", "d1"}] = 0;
-  for (std::uint32_t p = 0; p < 6; ++p) ordered.pinned.insert({"orders", PartitionId(p)});
+  for (std::uint32_t p = 0; p < 6; ++p) c.pin("orders", p);
   EXPECT_TRUE(plan_moves(c.state, ordered).moves.empty());
 }
 
@@ -577,7 +576,6 @@ PlannedCluster cluster_of(const std::vector<std::string>& ids,
                           const std::vector<std::string>& disks = {"d1"}) {
   PlannedCluster c;
   for (const std::string& id : ids) c.join(id, disks);
-  c.raise_level();
   return c;
 }
 
@@ -690,7 +688,6 @@ TEST(PlannerReplicas, LatePlacement_AvoidsCopiesAndDrainingDisks) {
   c.create_unused("orders", 4);
   c.create_unused("copy", 4);
   c.attach("copy", "orders", true);
-  c.raise_level();
   for (const char* id : {"a", "b"}) c.join(id, {"d1", "d2"});
   c.drain_disk("a", "d1");
   const auto entries = assign_unassigned(c.state, 100);
@@ -753,9 +750,9 @@ TEST(PlannerPins, OperatorsMoveInTheHistory_DoesNotOutlastAnUnpin) {
   ASSERT_TRUE(c.run(metastore::SetTarget{"orders", c.row("orders", 0).incarnation, PartitionId(0),
                                          "b", RaftIndex(0), "a", "d1", "operator"}));
   ASSERT_TRUE(c.finish_one());
-  EXPECT_EQ(pinned_partitions(c.state).size(), 1u);
+  EXPECT_TRUE(c.explain("orders", 0).pinned);
   c.pin("orders", 0, false);
-  EXPECT_TRUE(pinned_partitions(c.state).empty());
+  EXPECT_FALSE(c.explain("orders", 0).pinned);
 }
 
 // Starts a plan that sends the first `count` partitions of the topic to `to`.
@@ -898,13 +895,6 @@ TEST(PlannerDisks, FullDisk_KeepsPinnedPartitionsAndThoseOfUnknownSize) {
   t.limits.sizes.clear();
   EXPECT_EQ(t.plan().wanted, 0u);
   EXPECT_EQ(t.plan().relief_candidates.size(), 2u);
-}
-
-TEST(PlannerDisks, FullDisk_IsNotRelievedBelowTheFeatureLevel) {
-  FullDisk t;
-  t.c.state.feature_level = kPlansFeatureLevel - 1;
-  EXPECT_EQ(t.plan().wanted, 0u);
-  EXPECT_TRUE(t.plan().relief_candidates.empty());
 }
 
 // ---- properties over random clusters ---------------------------------------------------------

@@ -25,7 +25,6 @@ class ReplicaGuards : public ::testing::Test, public MembersFixture {
   }
 
   void SetUp() override {
-    state.feature_level = kReplicationFeatureLevel;
     ASSERT_TRUE(run(replicated("r", Incarnation(7), 3)).done());
     owner = row("r").owner_node;
     follower = row("r").replicas[1].node;
@@ -121,12 +120,10 @@ TEST_F(ReplicaGuards, Decommission_WaitsForReplicasAndNeedsRoomAndASource) {
   EXPECT_TRUE(verdict().reasons.at(0).hopeless);
 }
 
-TEST_F(ReplicaGuards, DiskOfAFollower_CountsItAndCannotBeDrained) {
+TEST_F(ReplicaGuards, DiskOfAFollower_CountsItAndCanBeDrained) {
   run(metastore::RegisterMember{follower, "h", "c", "b", {"d", "e"}, UnixMillis(1)});
   EXPECT_EQ(metastore::disk_loads(state)[follower]["d"].partitions, 1u);
-  EXPECT_THAT(run(metastore::SetDiskDraining{follower, "d", true}).text,
-              HasSubstr("holds replicas of topic r"));
-  EXPECT_TRUE(run(metastore::SetDiskDraining{follower, "e", true}).done());
+  EXPECT_TRUE(run(metastore::SetDiskDraining{follower, "d", true}).done());
 }
 
 TEST_F(ReplicaGuards, Planner_NeitherMovesNorCountsAReplicatedPartition) {

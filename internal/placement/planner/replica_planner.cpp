@@ -9,7 +9,6 @@
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/plan_rules.h"
 #include "internal/cluster/metastore/rules/replica_move_rules.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/holders.h"
 #include "internal/placement/planner/replica_faults.h"
 #include "internal/placement/planner/targets.h"
@@ -378,7 +377,6 @@ class ReplicaPlanner {
 
 ReplicaPlan plan_replicas(const metastore::State& state, const PlannerLimits& limits,
                           const Absences& absences) {
-  if (state.feature_level < kReplicaMovesFeatureLevel) return {};
   return ReplicaPlanner(state, limits, absences).run();
 }
 

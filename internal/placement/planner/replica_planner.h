@@ -41,8 +41,8 @@ struct ReplicaPlan {
   std::vector<Misfit> misfits = {};  // those of them that more room would help
 };
 
-// Plans nothing below kReplicaMovesFeatureLevel. The replacements of lost replicas have
-// `in_flight_max` slots of their own, so that other moves cannot hold them up.
+// The replacements of lost replicas have `in_flight_max` slots of their own, so that other moves
+// cannot hold them up.
 ReplicaPlan plan_replicas(const metastore::State& state, const PlannerLimits& limits,
                           const Absences& absences);
 

@@ -4,7 +4,6 @@
 
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/core/model/disks/disk_fault.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/replica_moves.h"
 #include "internal/placement/planner/members_for_test.h"
 #include "internal/placement/planner/targets.h"
@@ -18,7 +17,7 @@ class ReplicaPlans : public ::testing::Test, public MembersFixture {
  protected:
   using Nodes = std::vector<std::string>;
 
-  ReplicaPlans() : MembersFixture(5) { state.feature_level = kReplicaMovesFeatureLevel; }
+  ReplicaPlans() : MembersFixture(5) {}
 
   static ReplicaList on(const Nodes& nodes) {
     ReplicaList replicas;
@@ -259,7 +258,6 @@ TEST_F(ReplicaPlans, AbortedMove_HoldsBackMoreReplicasOnlyIfItWasAddingThem) {
 TEST(ManyReplicas, NodeJoins_ItGetsItsShareInABoundedNumberOfPlans) {
   constexpr std::size_t kPartitions = 20'000;
   MembersFixture f(3);
-  f.state.feature_level = kReplicaMovesFeatureLevel;
   // Without the fixture's check of the whole state after each entry.
   const auto apply = [&](const metastore::Command& c) {
     return metastore::apply(f.state, f.state.applied.next(), c).done();
@@ -292,13 +290,6 @@ TEST(ManyReplicas, NodeJoins_ItGetsItsShareInABoundedNumberOfPlans) {
   }
   EXPECT_EQ(plan.wanted, 0u);
   EXPECT_EQ(copies, kPartitions * 3 / 4) << "no replica moves twice";
-}
-
-TEST_F(ReplicaPlans, BelowItsFeatureLevel_NothingIsPlanned) {
-  state.feature_level = kReplicationFeatureLevel;
-  add("t", {"n1", "n2"});
-  die("n2");
-  EXPECT_EQ(planned(), "n1n2");
 }
 
 }  // namespace

@@ -34,7 +34,7 @@ bool has_work(const metastore::State& state, const PlannerLimits& orders) {
 bool Rest::holds(const metastore::State& state, const PlannerLimits& limits, UnixMillis wall,
                  Nanos now, Nanos hold_aborted) {
   if (awaits_anything(state, limits)) return false;
-  const Basis basis{state.versions, state.moves_paused, state.feature_level};
+  const Basis basis{state.versions, state.moves_paused};
   if (gate_.may_skip(basis, now)) return true;
   if (has_work(state, with_orders({}, state, wall, hold_aborted))) return false;
   gate_.passed(basis, now);

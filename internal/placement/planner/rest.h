@@ -1,7 +1,6 @@
 #pragma once
 // Decides whether the Balancer may leave out a periodic pass, which reads every partition. Pure.
 #include <chrono>
-#include <cstdint>
 #include <tuple>
 
 #include "internal/cluster/metastore/pass_gate.h"
@@ -20,7 +19,7 @@ class Rest {
              Nanos hold_aborted);
 
  private:
-  using Basis = std::tuple<metastore::Versions, bool, std::uint64_t>;
+  using Basis = std::tuple<metastore::Versions, bool>;
   metastore::PassGate<Basis> gate_{std::chrono::minutes(5)};
 };
 

@@ -77,17 +77,6 @@ std::string_view why_clear(const State& state, const raft::Configuration& config
   return {};
 }
 
-std::set<TopicPartition> pins_in_history(const State& state) {
-  std::set<TopicPartition> pinned;
-  if (state.feature_level >= kPlansFeatureLevel) return pinned;
-  state.moves.for_each([&](const std::shared_ptr<const metastore::MoveRecord>& m) {
-    if (m->reason != metastore::kByOperator) return;
-    const Assignment* a = state.assignment(m->topic, m->partition);
-    if (a != nullptr && a->owned_by_move == m->move_id) pinned.insert({m->topic, m->partition});
-  });
-  return pinned;
-}
-
 // Returns the disks that a partition is leaving, or left less than `hold` ago.
 std::set<std::pair<std::string, std::string>> settling_disks(const State& state, UnixMillis now,
                                                              Nanos hold) {
@@ -152,20 +141,9 @@ std::set<std::pair<std::string, std::string>> full_disks(const State& state, Uni
   return full;
 }
 
-std::set<TopicPartition> pinned_partitions(const State& state) {
-  std::set<TopicPartition> pinned = pins_in_history(state);
-  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
-    for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
-      if (row->assignments[p].pinned) pinned.insert({row->topic.name, PartitionId(p)});
-    }
-  });
-  return pinned;
-}
-
 PlannerLimits with_orders(PlannerLimits limits, const State& state, UnixMillis now,
                           Nanos hold_aborted) {
   limits.held = held_partitions(state, now, hold_aborted);
-  limits.pinned = pins_in_history(state);
   limits.full = full_disks(state, now, hold_aborted);
   limits.settling = settling_disks(state, now, hold_aborted / 10);
   if (metastore::any_plan_runs(state)) {

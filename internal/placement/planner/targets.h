@@ -45,17 +45,13 @@ inline constexpr Nanos kHoldAborted = std::chrono::minutes(5);
 std::set<TopicPartition> held_partitions(const metastore::State& state, UnixMillis now,
                                          Nanos hold = kHoldAborted);
 
-// Returns the pinned partitions. Below kPlansFeatureLevel pins are not stored, so these are the
-// partitions that reached their current owner by an operator's move, as far back as the history
-// goes (metastore::kMovesKept).
-std::set<TopicPartition> pinned_partitions(const metastore::State& state);
 // Returns each (node, disk) that abandoned a move for lack of free space less than `hold` ago.
 std::set<std::pair<std::string, std::string>> full_disks(const metastore::State& state,
                                                          UnixMillis now, Nanos hold);
 
-// Returns `limits` with `held`, `pinned`, `full` and `settling` filled in from the move history. A
-// disk settles for a tenth of `hold_aborted`. While an operator's plan runs, `in_flight_max` is
-// lowered so that the planner's own moves take at most half of the slots, and both make progress.
+// Returns `limits` with `held`, `full` and `settling` filled in from the move history. A disk
+// settles for a tenth of `hold_aborted`. While an operator's plan runs, `in_flight_max` is lowered
+// so that the planner's own moves take at most half of the slots, and both make progress.
 PlannerLimits with_orders(PlannerLimits limits, const metastore::State& state, UnixMillis now,
                           Nanos hold_aborted);
 

@@ -6,6 +6,7 @@
 #include <map>
 
 #include "internal/cluster/metastore/rules/apply.h"
+#include "internal/core/model/feature_level.h"
 
 namespace narad::placement {
 namespace {
@@ -23,6 +24,7 @@ struct Case {
   std::map<std::string, Nanos> silent;
 
   Case() {
+    state.feature_level = kSupportedFeatureLevel;
     join("s");
     metastore::CreateTopic c;
     c.name = "orders";
@@ -207,11 +209,11 @@ TEST(Targets, PLN_5_OperatorsMove_PinsThePartitionUntilAnotherMoveTakesIt) {
                                               before.owner_node, id, c.row().freeze_epoch})
                     .done());
   };
-  EXPECT_THAT(pinned_partitions(c.state), IsEmpty());
+  EXPECT_FALSE(c.row().pinned);
   go("d", "operator");
-  EXPECT_THAT(pinned_partitions(c.state), ElementsAre(TopicPartition{"orders", PartitionId(0)}));
+  EXPECT_TRUE(c.row().pinned);
   go("e", "draining");
-  EXPECT_THAT(pinned_partitions(c.state), IsEmpty());
+  EXPECT_FALSE(c.row().pinned);
 }
 
 TEST(Targets, OBS_2_Blocks_NameTheSideThatIsAway) {

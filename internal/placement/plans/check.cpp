@@ -12,7 +12,6 @@
 #include "internal/cluster/metastore/rules/plan_rules.h"
 #include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
-#include "internal/core/model/feature_level.h"
 #include "pkg/base/checksum.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -109,8 +108,6 @@ class Checker {
       return refuse("duplicate", "the plan changes it twice");
     Topic topic = named->row->topic;
     if (change.replication_factor == topic.replication_factor) return;
-    if (state_.feature_level < kReplicaMovesFeatureLevel)
-      return refuse("upgrade_needed", metastore::kReplicasNeedUpgrade);
     metastore::UpdateTopic update;
     update.replication_factor =
         static_cast<std::uint32_t>(std::min<std::uint64_t>(change.replication_factor, UINT32_MAX));
@@ -175,9 +172,6 @@ class Checker {
                                  : replicated          ? topic.row->topic.replication_factor
                                                        : 1;
     const ReplicaList wanted = destinations_of(entry);
-    if (state_.feature_level < kReplicaMovesFeatureLevel) {
-      return {{Errc::conflict, "upgrade_needed", std::string(metastore::kReplicasNeedUpgrade)}};
-    }
     if (std::string why = metastore::replica_list_problem(wanted); !why.empty())
       return {{Errc::conflict, "invalid_replicas", std::move(why)}};
     if (wanted.size() == factor) return std::nullopt;

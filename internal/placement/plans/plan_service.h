@@ -5,7 +5,7 @@
 //
 // Work that grows with a plan runs in blocking jobs, one at a time, on an immutable view. Every
 // method can fail with `unavailable`, and those that change something with `unknown_outcome`. All
-// requests may be repeated. REQUIRES: the cluster is at kPlansFeatureLevel.
+// requests may be repeated.
 #include <functional>
 #include <memory>
 #include <string>

@@ -15,7 +15,7 @@ struct FinishPlan {
   std::uint64_t epoch = 0;  // of the flip; 0: a force-promote
   LogId fresh_log{0};       // random id for the empty log, if the source has none
   UnixMillis now{0};
-  std::vector<ChildLink> links;  // from the local state; an older source lists none
+  std::vector<ChildLink> links;  // from the local state; the source's may lag behind it
   MoveReceipt receipt;           // the state machine's part; begin_finish() adds the rest
   // Set after Staging::cut_after(): the partition ends where this copy does, not at the listed high
   // watermark.

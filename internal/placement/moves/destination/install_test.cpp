@@ -112,12 +112,12 @@ TEST_F(InstallTest, FileWhoseSyncFailed_IsUnlinkedAndFetchedAnew) {
 }
 
 TEST_F(InstallTest, CMT_6_SegmentListedShorterLater_IsCutBack) {
-  source.opening = 0;  // an older one does not name it
+  source.opening = 0;  // a listing that names an opening may never shrink
   source.append(10);
   reopen();
   Listing longer = source.listing();
   const std::uint64_t committed = longer.segments.back().bytes;
-  // An older source lists the file, in which a failing commit stands.
+  // The listing has the whole file, in which a failing commit stands.
   seglog::AppendBatch batch;
   batch.origin = OriginId(9);
   batch.records.push_back({Sequence(500), {"k", "fails"}});
@@ -154,7 +154,7 @@ TEST_F(InstallTest, CMT_7_CMT_8_CopyPastTheHwm_IsCutBackBeforeTheVerify) {
     ASSERT_TRUE(staging->append(r, source.chunk(r.base, r.from, r.bytes).value()));
   }
   EXPECT_NE(problem(false).find("past the high watermark 10"), std::string::npos);
-  ASSERT_TRUE(staging->cut_to_hwm());
+  ASSERT_TRUE(staging->cut_uncommitted_frames());
   EXPECT_EQ(problem(false), "");
   auto copy = install();
   ASSERT_NE(copy, nullptr);

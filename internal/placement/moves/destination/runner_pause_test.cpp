@@ -341,8 +341,6 @@ TEST_F(PausedMove, ThatIsAborted_IsDisposedOf) {
 }
 
 void set_gentle(World& world) {
-  const RaftIndex members = world.node().metastore->view()->versions.members;
-  ASSERT_TRUE(world.propose(metastore::RaiseFeatureLevel{kPlansFeatureLevel, members}));
   ASSERT_TRUE(world.propose(metastore::SetMoveRate{std::nullopt, true}).value().done());
 }
 

@@ -353,7 +353,7 @@ Task<void> Worker::verify() {
   }
   if (report_mismatch()) co_return;
   auto check = [forced](transfer::Staging& staging) -> Result<transfer::Staging::Verdict> {
-    NARAD_TRY(staging.cut_to_hwm());
+    NARAD_TRY(staging.cut_uncommitted_frames());
     return staging.verify(!forced);
   };
   auto verdict = co_await copier_.job("verify copy", std::move(check));

@@ -141,7 +141,6 @@ class Worker final : private transfer::CopyControl {
   void forbid_sweep();
   // Polls the source's status and feeds the pacer, concurrently with the steps.
   Task<void> watch_load();
-  bool can_ask(const std::string& node) const;
   // Adds the results of those calls to a report.
   void add_status(wire::MoveReport& report) const;
 

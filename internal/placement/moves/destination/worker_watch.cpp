@@ -12,11 +12,6 @@ constexpr Nanos kFirstSweepPoll = std::chrono::milliseconds(10);
 
 }  // namespace
 
-bool Worker::can_ask(const std::string& node) const {
-  return context_.status != nullptr &&
-         (node == key_.self || context_.metastore.view()->feature_level >= kPlansFeatureLevel);
-}
-
 // A stale copy can be deleted only while the owner is the node that copied from it. If this move
 // flipped first, or found that copy in its place, the copy would have to be quarantined.
 Task<void> Worker::await_sweep() {
@@ -40,7 +35,7 @@ Task<void> Worker::await_sweep() {
 }
 
 Task<bool> Worker::sweep_pending() {
-  if (context_.sweep == nullptr) co_return false;
+  if (context_.sweep == nullptr || context_.status == nullptr) co_return false;
   const metastore::ViewPtr view = context_.metastore.view();
   const Assignment* row = view->assignment(key_.partition.topic, key_.partition.partition);
   if (row == nullptr) co_return false;
@@ -50,9 +45,7 @@ Task<bool> Worker::sweep_pending() {
     co_return false;
   }
   const metastore::Member* node = view->members.find(previous->from_node);
-  if (node == nullptr || node->status == metastore::MemberStatus::dead || !can_ask(node->id)) {
-    co_return false;
-  }
+  if (node == nullptr || node->status == metastore::MemberStatus::dead) co_return false;
   MoveRef move{key_.partition, key_.incarnation, previous->move_id};
   const auto status = co_await context_.status->sweep_status(node->id, std::move(move));
   if (status) co_return status.value().pending;
@@ -76,7 +69,7 @@ Task<void> Worker::watch_load() {
     source.reset();
     co_await sleep_for(env_, idle() ? kStatusDeadline / 2 : transfer::LatencyPacer::kInterval);
     if (machine_.ended()) co_return;
-    if (!machine_.source_dead() && can_ask(key_.source)) {
+    if (!machine_.source_dead()) {
       const auto status = co_await context_.status->source_status(key_.source, ref());
       if (status) {
         heard = now();

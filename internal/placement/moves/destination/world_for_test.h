@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "internal/core/model/feature_level.h"
 #include "internal/placement/moves/destination/runner.h"
 #include "internal/storage/transfer/source_for_test.h"
 #include "pkg/base/text.h"
@@ -335,6 +336,7 @@ class Destination {
     topic.partitions = 4;
     topic.visibility_timeout_ms = 30'000;
     topic.max_in_flight_per_partition = topic.max_acked_ahead_per_partition = 100;
+    co_await must(RaiseFeatureLevel{kSupportedFeatureLevel, metastore->view()->versions.members});
     co_await must(member(kSource));
     co_await must(topic);
     co_await must(MarkUsed{kPartition.topic, kIncarnation, kPartition.partition, kSource, disk});

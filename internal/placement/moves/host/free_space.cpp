@@ -1,7 +1,5 @@
 #include "internal/placement/moves/host/free_space.h"
 
-#include <algorithm>
-
 namespace narad::moves::host {
 
 wire::MemberCapacity capacity_of(const std::vector<datadir::FreeDisk>& disks,
@@ -18,18 +16,6 @@ wire::MemberCapacity capacity_of(const std::vector<datadir::FreeDisk>& disks,
   }
   for (const Promise& p : promises) capacity.moves.push_back(p.move_id);
   return capacity;
-}
-
-void withhold_faulty(wire::MemberCapacity& capacity, const storage::Partitions& partitions) {
-  for (const datadir::Disk& disk : partitions.data().disks()) {
-    if (!disk.missing.empty() || !disk_fault::refuses(partitions.health().fault(disk.id))) continue;
-    const auto at = std::ranges::find(capacity.disks, disk.id, &wire::DiskCapacity::disk);
-    if (at == capacity.disks.end()) {
-      capacity.disks.push_back({disk.id, 0, 0});
-    } else {
-      at->capacity = 0;
-    }
-  }
 }
 
 Task<void> capacity_loop(Env& env, const Config& config, const storage::Partitions& partitions,

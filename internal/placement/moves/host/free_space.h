@@ -19,10 +19,6 @@ wire::MemberCapacity capacity_of(const std::vector<datadir::FreeDisk>& disks,
                                  const std::vector<Promise>& promises,
                                  std::uint32_t max_disk_percent);
 
-// Reports no capacity on the disks that refuse partitions. Below the feature level that stores
-// faults, this is how the leader learns to avoid them.
-void withhold_faulty(wire::MemberCapacity& capacity, const storage::Partitions& partitions);
-
 // Updates `capacity` once per heartbeat interval, until it is cancelled. The referenced objects
 // must outlive the task.
 Task<void> capacity_loop(Env& env, const Config& config, const storage::Partitions& partitions,

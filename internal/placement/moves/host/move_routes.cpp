@@ -67,10 +67,9 @@ Result<Offset> base_of(const http::Request& request) {
   return Offset(base);
 }
 
-// The caller's page size in segments, and the base offset before which the page ends. An older
-// caller does not page: it gets the whole listing in one response, or none if that is too long.
+// The caller's page size in segments, and the base offset before which the page ends.
 struct Paging {
-  std::size_t most = 0;
+  std::size_t most = wire::kSegmentsPerPage;
   std::optional<Offset> before;
 };
 Result<Paging> paging_of(const http::Request& request) {
@@ -93,10 +92,8 @@ Task<http::Response> listing(HandlersPtr handlers, http::Request request) {
   if (!paging) co_return refuse(paging.error());
   auto found = co_await handlers->source->listing({}, std::move(move.value()));
   if (!found) co_return refuse(found.error());
-  Listing listed = std::move(found.value());
   const auto [most, before] = paging.value();
-  if (most > 0) listed = wire::page_of(std::move(listed), before, most);
-  co_return answer(wire::encode(listed));
+  co_return answer(wire::encode(wire::page_of(std::move(found.value()), before, most)));
 }
 
 struct Range {
@@ -151,7 +148,7 @@ Task<http::Response> freeze(HandlersPtr handlers, http::Request request) {
   if (!paging) co_return refuse(paging.error());
   auto frozen = co_await handlers->source->freeze({}, std::move(call.value()));
   if (!frozen) co_return refuse(frozen.error());
-  if (auto& listed = frozen.value().listing; listed && paging.value().most > 0) {
+  if (auto& listed = frozen.value().listing; listed) {
     *listed = wire::page_of(std::move(*listed), std::nullopt, paging.value().most);
   }
   co_return answer(wire::encode(frozen.value()));

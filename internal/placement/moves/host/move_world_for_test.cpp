@@ -1,5 +1,7 @@
 #include "internal/placement/moves/host/move_world_for_test.h"
 
+#include "internal/core/model/feature_level.h"
+
 namespace narad::moves::host::testing {
 
 Task<Result<metastore::CommandResult>> FakeLeaderLink::propose(metastore::Command command) {
@@ -96,6 +98,7 @@ void MoveWorld::crash() {
 
 void MoveWorld::begin(std::uint32_t partitions, std::uint64_t records) {
   start();
+  propose(metastore::RaiseFeatureLevel{kSupportedFeatureLevel, RaftIndex(0)});
   join("here");
   metastore::TopicSpec spec;
   spec.name = "orders";

@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/placement/moves/destination/install.h"
 #include "internal/placement/moves/destination/staging_directories.h"
@@ -65,6 +66,8 @@ Task<void> InstallerFixture::open(std::string owner) {
   options.node_id = "here";
   auto metastore = co_await metastore::Metastore::open(env, data->metastore_path(), options);
   store = std::move(metastore.value());
+  metastore::Command raise = metastore::RaiseFeatureLevel{kSupportedFeatureLevel, RaftIndex(0)};
+  co_await propose(std::move(raise));
   storage::PartitionsOptions how;
   how.node_id = "here";
   partitions = std::make_unique<storage::Partitions>(env, std::move(how), *data, *store);

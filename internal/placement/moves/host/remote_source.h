@@ -81,12 +81,11 @@ Task<Result<Listing>> ask_for_listing(peer::Caller& caller, std::string node, Mo
 Task<Result<wire::MoveReports>> ask_for_moves(peer::Caller& caller, std::string node,
                                               Nanos deadline = std::chrono::seconds(5));
 
-// Returns every copy that `node` does not serve: staged, stale or quarantined. Needs feature
-// level 3.
+// Returns every copy that `node` does not serve: staged, stale or quarantined.
 Task<Result<QuarantinedCopies>> ask_for_copies(peer::Caller& caller, std::string node,
                                                Nanos deadline);
 
-// Returns the report of `node` on its disks. Needs feature level 4.
+// Returns the report of `node` on its disks.
 Task<Result<wire::DiskReports>> ask_for_disks(peer::Caller& caller, std::string node,
                                               Nanos deadline);
 

@@ -132,9 +132,7 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
                                            fanout::partition_links(*now, move.partition),
                                            move.incarnation, pin->log->oldest(), log->hwm);
     if (frozen) pin->delivery->stored_leases().seal();
-    if (now->feature_level >= kClientsFeatureLevel) {
-      set_deliveries(listing, *pin->delivery, frozen, env_.clock.wall_millis());
-    }
+    set_deliveries(listing, *pin->delivery, frozen, env_.clock.wall_millis());
     if (frozen) listing.leases = to_text(pin->delivery->stored_leases().journal().snapshot());
   }
 

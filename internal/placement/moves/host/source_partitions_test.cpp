@@ -288,7 +288,7 @@ TEST_F(MoveListing, AGE_1_TimesOfItsFiles_AreTheAgesThatRetentionSees) {
   }
 }
 
-TEST_F(MoveListing, StartFileOfRetention_WaitsForItsFeatureLevel) {
+TEST_F(MoveListing, Retention_RecordsWhereItHasCutTheLog) {
   knobs = small_segments();
   begin(1, 0);
   metastore::TopicPatch patch;
@@ -305,9 +305,7 @@ TEST_F(MoveListing, StartFileOfRetention_WaitsForItsFeatureLevel) {
     const std::string name = seglog::log_file_name(segments[i + 1].base, seglog::kStartSuffix);
     return solo.machine.disk().seen_bytes(path(0, name)).has_value();
   };
-  EXPECT_FALSE(expiry_is_recorded(0));
-  propose(
-      metastore::RaiseFeatureLevel{kLogStartFeatureLevel, booted->store->view()->versions.members});
+  EXPECT_TRUE(expiry_is_recorded(0));
   EXPECT_TRUE(expiry_is_recorded(1));
 }
 
@@ -442,8 +440,6 @@ TEST_F(MoveListing, CUR_1_CUR_4_CursorsThatVerifyAreSentAndOthersAreNot) {
 TEST_F(MoveListing, CUR_7_EveryLinkIsShippedACursor) {
   begin();
   ASSERT_TRUE(produce(0, 3));
-  propose(
-      metastore::RaiseFeatureLevel{kFanoutFeatureLevel, booted->store->view()->versions.members});
   std::vector<ChildLink> links;
   const auto attach = [&](const std::string& name, std::uint64_t epoch, Offset from) {
     metastore::TopicSpec spec;

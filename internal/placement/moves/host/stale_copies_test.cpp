@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/placement/moves/sweep/local_copy.h"
 #include "internal/storage/datadir/quarantine.h"
@@ -59,6 +60,8 @@ Task<void> StaleCopyFixture::open() {
   options.node_id = "here";
   auto metastore = co_await metastore::Metastore::open(env, data->metastore_path(), options);
   store = std::move(metastore.value());
+  metastore::Command raise = metastore::RaiseFeatureLevel{kSupportedFeatureLevel, RaftIndex(0)};
+  co_await propose(std::move(raise));
   metastore::Command here =
       metastore::RegisterMember{"here", "h:1", "c:1", "boot", {disk().id}, UnixMillis(1)};
   co_await propose(std::move(here));

@@ -10,8 +10,8 @@
 namespace narad::moves {
 namespace {
 
-// A marker without the durable stamp comes from an older destination, whose copy may be in its page
-// cache only.
+// A marker without the durable stamp does not show that its copy was synced, so the copy may be in
+// the owner's page cache only.
 constexpr std::uint64_t kUndurableGraceMs = 5 * 60 * 1000;
 // A segment this close to expiry may already have been deleted at the owner.
 constexpr std::int64_t kNearExpiryMs = 5 * 60 * 1000;
@@ -63,7 +63,7 @@ bool came_from_here(const Listing& owner, const SweepTerms& terms) {
 std::string not_from_here(const LocalCopy& copy, const Listing& owner, const SweepTerms& terms) {
   if (!owner_has_records(owner) && terms.remote.empty() && owner.settled_below == Offset(0))
     return "the owner holds no records";
-  // The caller compares the bytes, which an owner of an older release does not support. That can
+  // The caller compares the bytes, which needs a listing that names the log's opening. That can
   // suffice if the owner is the copy's source, or its log is as long.
   const bool from_owner = !copy.copied_from.empty() && copy.copied_from == terms.owner;
   const bool is_comparable = owner.opening != 0 && (from_owner || copy.end <= owner.hwm);
@@ -142,8 +142,8 @@ std::optional<LocalCopy> committed_part(const LocalCopy& copy, const Listing& ow
   part.segments.back().bytes = end.byte;
   part.segments.back().sealed = false;
   part.end = end.offset;
-  // Like a follower, it gives up what the owner has removed. An earlier release lists no epochs, so
-  // only the absence of a promotion shows that it had the same records.
+  // Like a follower, it gives up what the owner has removed. If the owner's log may lack markers,
+  // it lists no epochs, and only the absence of a promotion shows that it had the same records.
   const Offset shared_end = owner.epochs.empty() ? end.offset : terms.kinship.shared_end;
   const bool may_lack_stragglers =
       owner.stand_ins_end > Offset(0) && !owner.segments.empty() &&
