@@ -217,11 +217,6 @@ Task<Result<wire::DiskReports>> Disks::report_of(std::string node, Nanos deadlin
   if (peers_ == nullptr || member == nullptr || member->status == metastore::MemberStatus::dead) {
     co_return Error(Errc::unreachable, cat("node ", node, " is dead"));
   }
-  if (view->feature_level < metastore::kDisksFeatureLevel) {
-    co_return Error(Errc::unavailable,
-                    cat("other nodes report their disks from cluster feature level ",
-                        metastore::kDisksFeatureLevel, " on; see narad cluster features"));
-  }
   co_return co_await moves::host::ask_for_disks(*peers_, std::move(node), deadline);
 }
 

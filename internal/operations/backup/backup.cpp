@@ -46,7 +46,6 @@ class Backup {
   Task<Result<BackupReport>> run() {
     began_ = context_.env.clock.mono();
     catalog().started = context_.env.clock.wall_millis();
-    NARAD_CO_TRY(co_await check_feature_level(context_));
     NARAD_CO_TRY(co_await select_topics());
     NARAD_CO_TRY(file_.begin(catalog().started));
     do {

@@ -124,7 +124,6 @@ Task<Result<void>> Restore::prepare(std::optional<RestoreProgress> earlier) {
     progress_.options = text_of(options_);
     progress_.id = context_.env.random.next();
   }
-  NARAD_CO_TRY(co_await check_feature_level(context_));
   NARAD_CO_TRY(const Definitions cluster, co_await export_definitions(context_, false));
   if (continues) {
     NARAD_CO_TRY(co_await check_earlier(cluster));

@@ -3,12 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/messages/formats/backup_json.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
-#include "pkg/json/fields.h"
-#include "pkg/reasons/reasons.h"
 
 namespace narad::backup {
 namespace {
@@ -31,26 +28,12 @@ Task<bool> take_steps(Context& context, Steps& steps, const Step& step) {
   co_return true;
 }
 
-// A member that has not answered names no level.
-bool has_older_member(json::Value features) {
-  const std::optional<json::Value> members = json::Fields(features).present("members");
-  if (!members || members->kind() != json::Kind::array) return true;
-  for (std::size_t i = 0; i < members->size(); ++i) {
-    std::optional<std::uint64_t> level;
-    if (!json::Fields(members->element(i)).field("feature_level", level).finish() ||
-        level.value_or(kBackupFeatureLevel) < kBackupFeatureLevel)
-      return true;
-  }
-  return false;
-}
-
 }  // namespace
 
 bool is_temporary(const Error& error) {
   const Errc code = error.code();
   return code == Errc::busy || code == Errc::not_owner || code == Errc::unavailable ||
-         code == Errc::unknown_outcome || code == Errc::internal ||
-         error.has(reasons::kLevelRising);
+         code == Errc::unknown_outcome || code == Errc::internal;
 }
 
 Result<void> check_interruption(const Context& context) {
@@ -88,26 +71,6 @@ Task<Result<Definitions>> export_definitions(Context& context, bool with_secrets
                   with_secrets ? "/v1/cluster/export?secrets=true" : "/v1/cluster/export"};
   NARAD_CO_TRY(const std::string body, co_await insist(context, std::move(request)));
   co_return parse_export(body);
-}
-
-Task<Result<void>> check_feature_level(Context& context) {
-  const Request request{http::Method::get, "/v1/cluster/features"};
-  for (Retries retries(context);;) {
-    NARAD_CO_TRY(std::string body, co_await insist(context, request));
-    NARAD_CO_TRY(const json::Document features,
-                 json::Document::parse(std::move(body), kNestingMax));
-    std::uint64_t level = 0;
-    NARAD_CO_TRY(json::Fields(features.root()).field("feature_level", level).finish());
-    if (level >= kBackupFeatureLevel) co_return ok();
-    const Error error(Errc::conflict, cat("the cluster is at feature level ", level,
-                                          ", and this needs ", kBackupFeatureLevel));
-    if (!has_older_member(features.root()) &&
-        co_await retries.allow_another(error.with_reason(reasons::kLevelRising)))
-      continue;
-    NARAD_CO_TRY(check_interruption(context));
-    co_return error.with_text(error.text() +
-                              ": upgrade and start every node, and see narad cluster features");
-  }
 }
 
 std::vector<std::string> obstacles_of(const std::string& topic, const TopicBackupState& state) {

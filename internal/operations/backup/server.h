@@ -63,9 +63,6 @@ class Retries {
 // Sends a request that is safe to repeat, until it no longer fails temporarily.
 Task<Result<std::string>> insist(Context& context, Request request);
 Task<Result<Definitions>> export_definitions(Context& context, bool with_secrets);
-// Fails with conflict below the feature level of backups. Unless a member lacks that level, it
-// first waits for the leader to raise it.
-Task<Result<void>> check_feature_level(Context& context);
 
 // Reads the route "positions" or "ends" of a topic. If it `waits`, it asks again while there are
 // obstacles, and returns the last response.

@@ -60,7 +60,6 @@ class Admin {
 
   // Reports what the destination of a move from a dead source has copied. With `accept_loss`, makes
   // that copy the partition. If a rule forbids this, the outcome is `refused`. Errors: not_found.
-  // REQUIRES: the feature level is at least wire::kPromoteFeatureLevel.
   virtual Task<Result<wire::Promotion>> promote_move(wire::PromoteRequest request) = 0;
 
   // Sets the cluster-wide throttle for moves. 0 means no limit; nullopt clears the throttle, so
@@ -152,7 +151,7 @@ class Admin {
   virtual Task<Result<>> raise_feature_level(metastore::RaiseFeatureLevel raise) = 0;
 
   // Waits up to two seconds until the other members have applied every change that this node has.
-  // Returns those that have not confirmed it, which includes the dead ones. Needs feature level 11.
+  // Returns those that have not confirmed it, which includes the dead ones.
   virtual Task<std::vector<std::string>> await_members() { co_return std::vector<std::string>(); }
 
   // Returns the leader and the roles from local state, without contacting other nodes.

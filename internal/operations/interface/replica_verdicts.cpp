@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <tuple>
 
-#include "internal/cluster/metastore/state.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/holders.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -123,11 +121,6 @@ PromotionVerdict judge_promotion(const Assignment& row, const ReplicaSurvey& sur
       verdict.unchecked.push_back(replica.node);
   }
   return verdict;
-}
-
-// The topic's settings prove nothing, because it may have freed under earlier ones.
-Offset tiered_stragglers_below(const metastore::State& state, const RemoteLog& remote) {
-  return state.feature_level >= kStragglersFeatureLevel ? remote.start : Offset(0);
 }
 
 std::string and_older_messages(Offset lost_below) {

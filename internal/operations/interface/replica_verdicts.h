@@ -9,10 +9,6 @@
 #include "internal/core/model/topics/topic.h"
 #include "pkg/base/result.h"
 
-namespace narad::metastore {
-struct State;
-}
-
 namespace narad::operations {
 
 // What one replica holds.
@@ -60,10 +56,10 @@ struct PromotionVerdict {
 PromotionVerdict judge_promotion(const Assignment& row, const ReplicaSurvey& survey,
                                  const std::string& to);
 
-// Returns the offset below which a tiered partition may have unsettled messages whose only copies
-// lie anywhere in its later objects or segments, or 0.
-Offset tiered_stragglers_below(const metastore::State& state, const RemoteLog& remote);
-// Returns what the record of a loss adds for such messages, or an empty string for 0.
+// A tiered partition may have unsettled messages below its first object, whose only copies lie
+// anywhere in its later objects or segments. Its topic's settings prove nothing, because it may
+// have freed under earlier ones. Returns what the record of a loss adds for such messages, or an
+// empty string for 0.
 std::string and_older_messages(Offset lost_below);
 
 }  // namespace narad::operations

@@ -1,6 +1,5 @@
 #pragma once
-// An operator's commands on the object store. They need feature level 12, and a node with the
-// store.
+// An operator's commands on the object store. They need a node with the store.
 #include <optional>
 #include <string>
 #include <vector>

@@ -352,7 +352,8 @@ std::vector<CommitRecord> PartScan::classify(Batch& batch,
       const TopicPartition& home = order_.to.partition;
       const MessageId place =
           derived_id(order_.to.incarnation, home.partition, Offset(record.number), record.time);
-      if (record.id.empty() && order_.stores_ids) record.id = place;
+      // A record that was stored without an id keeps the one that its old place gave it.
+      if (record.id.empty()) record.id = place;
       record.attributes = salvage::attributes_with_due_time(record, env_.clock.wall_millis());
       if (order_.deduplicated) record.attributes = attributes_of_copy(record.attributes, place);
       stranded.push_back(

@@ -36,9 +36,8 @@ struct ScanOrder {
   // step fails.
   bool owner_optional = false;
   std::shared_ptr<RemoteRecords> remote = nullptr;  // the partition's records in the object store
-  bool stores_ids = false;    // a record without an id keeps the one that its old place gave it
-  bool deduplicated = false;  // the topic has a window
-  std::vector<fanout::PartitionLink> links = {};  // to the topic's present children
+  bool deduplicated = false;                        // the topic has a window
+  std::vector<fanout::PartitionLink> links = {};    // to the topic's present children
 };
 
 class PartScan {

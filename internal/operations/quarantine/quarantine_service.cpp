@@ -238,9 +238,7 @@ Task<Result<void>> Service::Impl::read_metadata(Job& job) {
   }
   job.view = metastore.view();
   job.topic = topic_of(*job.view, job.copy);
-  if (job.view->feature_level >= kRecoveryFeatureLevel) co_return ok();
-  co_return Error(Errc::conflict, cat("this needs cluster feature level ", kRecoveryFeatureLevel,
-                                      ": see narad cluster features"));
+  co_return ok();
 }
 
 Task<Result<CopyReport>> Service::Impl::work(CopyRequest request) {
@@ -332,7 +330,6 @@ Task<Result<void>> Service::Impl::advance(Job& job, SalvageRecord& progress) {
     PartProgress& part = progress.parts[i];
     if (part.done) continue;
     ScanOrder order{job.copy.path_of(job.copy.parts[i]), job.destination(job.copy.parts[i])};
-    order.stores_ids = metastore.view()->feature_level >= kQueueFeatureLevel;
     order.deduplicated = job.topic && job.topic->topic.ordering.deduplicates();
     order.owner_optional = job.request.action == CopyAction::remove;
     order.remote = remote_of(order.to.partition);

@@ -83,18 +83,14 @@ Task<void> RestoreWatch::run() {
   while (!metastore.caught_up() && !metastore.raft_status().fault) {
     (void)co_await metastore.changed().wait_for(kInterval);
   }
-  if (metastore.view()->feature_level >= kRecoveryFeatureLevel) {
-    wire::Progress before = co_await recall();
-    // An emptied data directory has a new id. Its partitions are reported as `data_missing`.
-    if (before.node.disk == found_node_.disk) co_await check(std::move(before));
-  }
+  wire::Progress before = co_await recall();
+  // An emptied data directory has a new id. Its partitions are reported as `data_missing`.
+  if (before.node.disk == found_node_.disk) co_await check(std::move(before));
   checked_ = true;
   found_.clear();
   // The first report replaces what the witnesses remember. A node that cannot rejoin sends none, so
   // that its next process finds the same loss.
-  while (!metastore.caught_up() || metastore.view()->feature_level < kRecoveryFeatureLevel) {
-    co_await sleep_for(env_, kInterval);
-  }
+  while (!metastore.caught_up()) co_await sleep_for(env_, kInterval);
   generation_ = metastore.view()->applied;
   for (;;) {
     co_await report();

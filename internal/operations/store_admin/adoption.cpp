@@ -214,7 +214,8 @@ class TopicInStore {
     co_return acked;
   }
 
-  // Reads the position of a cluster below feature level 13, which has only an offset.
+  // Reads a position as releases up to 0.13.0 stored it, with only an offset. A bucket that they
+  // wrote can be adopted at any later time.
   Task<Result<Offset>> read_plain_position(std::string prefix) {
     const auto found = other_sizes_.find(cat(prefix, tiering::kPositionName));
     if (found == other_sizes_.end() || found->second > kPositionBytesMax) co_return Offset(0);

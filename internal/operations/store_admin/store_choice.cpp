@@ -4,7 +4,6 @@
 
 #include "internal/cluster/peer/peers.h"
 #include "internal/cluster/peer/server.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/storage/tiering/context.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/words.h"
@@ -42,9 +41,7 @@ Task<Result<void>> StoreChoice::prepare() {
     co_return bad_input(
         "a topic with local_retention_ms needs an object store. Set tiering.store on every node");
   }
-  // Below that level, the metastore refuses the topic and says why.
-  if (metastore.view()->store_id != 0 || metastore.view()->feature_level < kTieringFeatureLevel)
-    co_return ok();
+  if (metastore.view()->store_id != 0) co_return ok();
   const std::uint64_t id = std::max<std::uint64_t>(context_.env.random.next(), 1);
   objstore::Content content = objstore::content_of(
       "A Narad cluster keeps its data beside this object. Do not remove it.\n");
@@ -65,9 +62,8 @@ Task<Result<void>> StoreChoice::prepare() {
 }
 
 Task<Result<void>> StoreChoice::confirm(std::uint64_t store_id) {
+  if (peers_ == nullptr) co_return ok();
   const metastore::ViewPtr view = context_.metastore.view();
-  // The members of an earlier release cannot be asked.
-  if (peers_ == nullptr || view->feature_level < kStoreWriterFeatureLevel) co_return ok();
   ConcurrentTasks calls(context_.env);
   std::map<std::string, ConcurrentTasks::Slot<Result<http::Response>>> answers;
   std::vector<std::string> lacking, unknown;
