@@ -34,7 +34,7 @@ void TieredNode::record(std::size_t count, const History& more) {
   history.insert(history.end(), more.begin(), more.end());
   // The state is set directly, because the commands need a feature level that members agree on.
   metastore::State state = state_after(history, history.size());
-  state.feature_level = kTieringFeatureLevel;
+  state.feature_level = kSupportedFeatureLevel;
   state.store_id = kStoreId;
   remote = {.version = RaftIndex(history.size())};
   for (std::size_t n = 0; n < count; ++n) remote = tiering::with_segment(remote, segments[n]);

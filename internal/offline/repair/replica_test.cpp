@@ -23,8 +23,6 @@ class StoppedReplicas : public testing::Test, public node::Cluster, public Opera
   // The log has two epochs, and the second begins in the middle of a segment.
   void SetUp() override {
     ASSERT_TRUE(node::start_three(*this, node::with_small_segments()));
-    ASSERT_TRUE(sim.run_until(
-        [&] { return broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
     metastore::TopicSpec spec = node::topic_spec("t", 1);
     spec.replication_factor = 3;
     topic = on(1, broker(1).create_topic(spec)).value();

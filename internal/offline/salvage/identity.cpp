@@ -38,6 +38,7 @@ MessageId RecordIds::of(const Record& record) const {
 std::string deduplication_id_for(const Record& record) {
   if (record.id.empty()) return {};  // it gets a new id, or one that names its place
   const MessageAttributes attributes = decode_attributes(record.attributes);
+  // Release 0.14.0 carried waiting messages to new offsets, and stored logs still hold such copies.
   const CarriedFrom place =
       attributes.carried.value_or(CarriedFrom{Offset(record.number), record.time});
   const std::string own = deduplication_id_of(record.attributes, record.id);
