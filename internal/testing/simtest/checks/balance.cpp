@@ -8,7 +8,6 @@ namespace {
 
 // What an operator has placed stays, so that its owner may have more, and others less.
 bool is_even(const metastore::State& state) {
-  const std::set<TopicPartition> pinned = placement::pinned_partitions(state);
   std::map<std::string, std::size_t> owned, movable;
   std::size_t all = 0;
   state.members.for_each([&](const auto& m) { owned[m->id] = 0; });
@@ -16,7 +15,7 @@ bool is_even(const metastore::State& state) {
     for (std::uint32_t p = 0; p < row->assignments.size(); ++p, ++all) {
       const std::string& owner = row->assignments[p].owner_node;
       ++owned[owner];
-      if (!pinned.contains({row->topic.name, PartitionId(p)})) ++movable[owner];
+      if (!row->assignments[p].pinned) ++movable[owner];
     }
   });
   const std::size_t least = all / owned.size(), most = (all + owned.size() - 1) / owned.size();

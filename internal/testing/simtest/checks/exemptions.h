@@ -48,11 +48,10 @@ enum Cause : std::uint16_t {
   kPowerCut = 1U << 5U,  // also one that destroys the disk
   kHarmless = 1U << 6U,  // a wrong clock in a cluster, or a slow link, which excuse nothing
   kStalledDisk = 1U << 7U,
-  kReset = 1U << 8U,             // of a machine whose disk stalled, from the start of the stall
-  kStopOfOldCluster = 1U << 9U,  // of all nodes, below the present feature level
-  kDiskErrors = 1U << 10U,
-  kLoneWrongClock = 1U << 11U,  // of a single node
-  kStopWhileCutOff = 1U << 12U,
+  kReset = 1U << 8U,  // of a machine whose disk stalled, from the start of the stall
+  kDiskErrors = 1U << 9U,
+  kLoneWrongClock = 1U << 10U,  // of a single node
+  kStopWhileCutOff = 1U << 11U,
 };
 inline constexpr unsigned kNodeFailure =
     kCrash | kPowerCut | kSilence | kFullDisk | kStalledDisk | kDiskErrors;

@@ -2,10 +2,8 @@
 
 #include <algorithm>
 
-#include "internal/core/model/messages/attributes.h"
 #include "internal/storage/partition_log/stand_in_index.h"
 #include "pkg/base/text.h"
-#include "pkg/seglog/closed_log.h"
 #include "pkg/seglog/names.h"
 #include "pkg/seglog/stand_in.h"
 
@@ -96,21 +94,7 @@ void FreeingWatch::before_freeing(node::Node& node, const sim::SimFs& disk,
   // Once tiering is turned off, no copy will be uploaded.
   if (!node.broker().view()->topics.find(id.topic)->topic.tiered()) return;
   const RemoteLog remote = row->remote;
-  const seglog::LogViewPtr view = open->log->view();
-  const std::unique_ptr<sim::SimFs> image = disk.clone();
   Removal removal{now, {id.partition.value(), 0}};
-  const auto sink = [&](Offset, UnixMillis, const seglog::RecordView& record) {
-    const auto carried = carried_from(record.attributes);
-    if (carried && carried->offset >= remote.start && carried->offset < std::min(below, remote.end))
-      removal.unsafe_copies.push_back(to_string(MessageId::from_bytes(record.id)));
-  };
-  for (seglog::ReadRequest request{
-           .from = std::max(view->oldest(), remote.end), .position = {}, .index = {}};
-       request.from < view->hwm;) {
-    const auto read = seglog::read_records(*image, open->directory, *view, request, sink);
-    if (!read) break;
-    request.from = read.value().next;
-  }
   for (const auto& [first, own] : logs_[{open->incarnation, id.partition}].stand_ins) {
     if (own >= remote.end && first >= remote.start && first < std::min(below, remote.end))
       removal.unsafe_stand_ins.insert(number_of(first));

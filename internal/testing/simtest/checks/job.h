@@ -76,11 +76,10 @@ struct Removal {
   Time at{0};
   Place end;
   std::int64_t local_from = 0;  // the earlier offsets were only in the store
-  // The ids of the messages whose objects go although their carried copies have yet to be uploaded.
-  std::vector<std::string> unsafe_copies = {};
-  std::set<std::int64_t> unsafe_stand_ins = {};  // the same for stand-ins, by offset
-  std::set<std::int64_t> stragglers = {};        // the earlier offsets whose stand-ins it has
-  std::set<std::int64_t> local_stand_ins = {};   // those whose stand-ins were not only in the store
+  // The offsets whose objects go although their stand-ins have yet to be uploaded.
+  std::set<std::int64_t> unsafe_stand_ins = {};
+  std::set<std::int64_t> stragglers = {};       // the earlier offsets whose stand-ins it has
+  std::set<std::int64_t> local_stand_ins = {};  // those whose stand-ins were not only in the store
 };
 
 // A time at which a fault can excuse a broken promise.
@@ -90,7 +89,6 @@ struct Moment {
     lapse,       // a lease that ran out
     produce,     // the message was on its way from the producer
     copy,        // or from a parent, a source or a dead-letter topic
-    carry,       // it could move within its partition
     consume,     // any consume of its topic
     unanswered,  // one that got no response
     overdue,     // one that took longer than the shortest lease
@@ -127,7 +125,6 @@ struct Job {
   Time given_back_at{0};        // when the last confirmed nack, release or reject began
   bool has_reason = false;      // a worker has given one
   bool changed_unseen = false;  // before its place was known, so a duplicate can pass for it
-  bool may_be_carried = false;  // to another offset, because it waits long
   bool is_removed = false;      // its first record, from a replica
   bool is_copied = false;       // to a child
   bool is_salvaged = false;     // so it has not come through a parent

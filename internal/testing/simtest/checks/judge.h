@@ -32,7 +32,6 @@ class Judge {
   void meet(const std::string& topic, const std::string& feature);
   void forget(const std::string& topic) { met_.erase(topic); }
 
-  bool carries = false;  // the cluster begins at a level at which delayed messages get new offsets
   std::vector<Incident> incidents;
   sim::Reach reach;
 

@@ -130,7 +130,7 @@ bool Queue::is_steady(const Job& job) const {
 
 bool Queue::is_long_finished(const Job& job) const {
   const Time settled = judge_.now() - 7s;
-  return job.ending == Ending::acked && job.place && job.due_is_delay && !job.may_be_carried &&
+  return job.ending == Ending::acked && job.place && job.due_is_delay &&
          (dead_letters_ == nullptr || !dead_letters_->jobs_.contains(job.content.number)) &&
          job.moments.back().span.to < settled && !judge_.has_failure_in({job.born, judge_.now()});
 }
@@ -138,9 +138,8 @@ bool Queue::is_long_finished(const Job& job) const {
 bool Queue::may_be_freed(const Job& job) const {
   const bool lacked_space = std::ranges::count(judge_.incidents, kFullDisk, &Incident::cause) > 0;
   const bool was_redriven = std::ranges::count(job.moments, Moment::Of::copy, &Moment::of) > 0;
-  return is_expiring(job) ||
-         ((has_freed_ || lacked_space) &&
-          (job.ending != Ending::none || job.may_be_carried || was_redriven || !is_steady(job)));
+  return is_expiring(job) || ((has_freed_ || lacked_space) &&
+                              (job.ending != Ending::none || was_redriven || !is_steady(job)));
 }
 
 // A log is freed from its start, so all that follows the oldest needed message may count.
@@ -236,7 +235,6 @@ Job& Queue::store(const Content& content, Span due, std::vector<Moment> origin, 
          .born = origin.front().span.from,
          .arrives = judge_.now(),
          .due = due,
-         .may_be_carried = judge_.carries && due.to > judge_.now() + 50s,
          .is_copied = child_ != nullptr,
          .may_vanish = settings_.fanout_only && child_ != nullptr,
          .moments = std::move(origin),
@@ -270,7 +268,6 @@ void Queue::end_lease(Job& job, Span due) {
   if (job.lease) job.old_lease = std::exchange(job.lease, std::nullopt);
   job.due = due;
   job.due_is_delay = false;
-  job.may_be_carried |= judge_.carries && due.to > judge_.now() + 50s;
 }
 
 // A failure behind another message of its key need not count.
@@ -319,8 +316,8 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
   Breach breach{promise, settings_.ordered, settings_.window > 0s};
   breach.first_has_window =
       (parent_ != nullptr && !job.is_salvaged ? parent_ : this)->settings_.window > 0s;
-  breach.may_be_duplicate = promise != kNotLost && promise != kNotAltered &&
-                            promise != kDelayHolds && (job.changed_unseen || job.may_be_carried);
+  breach.may_be_duplicate =
+      promise != kNotLost && promise != kNotAltered && promise != kDelayHolds && job.changed_unseen;
   breach.home[name_] = job.place ? std::uint64_t{1} << job.place->partition : UINT64_MAX;
   for (const Queue* queue : {this, static_cast<const Queue*>(parent_)}) {
     if (queue != nullptr) breach.path[queue->name_] = UINT64_MAX;
@@ -345,7 +342,6 @@ Breach Queue::breach_of(Promise promise, const Job& job) const {
   }
   breach.moments.push_back({Moment::Of::life, {job.born, judge_.now()}});
   breach.moments.push_back({Moment::Of::sighting, {judge_.now(), judge_.now()}});
-  if (job.may_be_carried) breach.moments.push_back({Moment::Of::carry, {job.born, judge_.now()}});
   if (job.lease && !job.is_held(judge_.now()))
     breach.moments.push_back({Moment::Of::lapse, {job.lease->since, judge_.now()}});
   for (Moment consume : consumes_) {

@@ -65,8 +65,8 @@ bool Queue::may_have_died_unseen(const Job& job) {
 // A message that was stored before the peek, and is still there, was there all the time.
 void Queue::compare_concurrent(const std::set<std::size_t>& listed, Span span) {
   for (Job* job : open()) {
-    if (job->seen_at >= span.from || !is_steady(*job) || job->may_be_carried ||
-        listed.contains(job->content.number) || may_have_died_unseen(*job))
+    if (job->seen_at >= span.from || !is_steady(*job) || listed.contains(job->content.number) ||
+        may_have_died_unseen(*job))
       continue;
     Breach breach = breach_of(kPeekIsWhole, *job);
     breach.moments.push_back({Moment::Of::sighting, span});
@@ -83,8 +83,7 @@ void Queue::compare(Job& job, const std::string& state, Span span,
     // The peek has named no partition as unavailable, so it must show what has been committed.
     Breach breach = breach_of(kPeekIsWhole, job);
     breach.moments.push_back({Moment::Of::sighting, span});
-    if (job.place && is_steady(job) && !job.may_be_carried && !judge_.is_covered(breach) &&
-        !may_have_died_unseen(job))
+    if (job.place && is_steady(job) && !judge_.is_covered(breach) && !may_have_died_unseen(job))
       return broken(breach, job, cat("the peek began at ", show(span.from)));
     if (job.arrives < span.from)
       differences.push_back({this, number, kNotLost, "it is in no topic"});

@@ -71,22 +71,17 @@ Job* Queue::identify(const Sighting& seen, Span span) {
     return nullptr;
   }
   if (job->place && *job->place != seen.place) {
-    if (!job->may_be_carried || job->place->partition != seen.place.partition) {
-      // A replaced owner may list it where it was before a redrive.
-      const bool may_be_stale =
-          !seen.state.empty() && judge_.is_covered(breach_of(kPeekIsWhole, *job));
-      Breach breach = breach_of(may_be_stale ? kPeekIsWhole : kStoredOnce, *job);
-      // An owner that has forgotten the dead letter has the message at both places.
-      if (const Job* former = job->former.get();
-          former != nullptr && (former->place == job->place || former->place == seen.place) &&
-          !judge_.is_covered(breach))
-        breach = breach_of(promise_of_ending(*former), *former);
-      broken(breach, *job, cat("also at ", seen.place.partition, ':', seen.place.offset));
-      return nullptr;
-    }
-    job->note(span.to, cat("carried from offset ", job->place->offset));
-    job->arrives = span.to;
-    judge_.reach.hit("seen: a carried message");
+    // A replaced owner may list it where it was before a redrive.
+    const bool may_be_stale =
+        !seen.state.empty() && judge_.is_covered(breach_of(kPeekIsWhole, *job));
+    Breach breach = breach_of(may_be_stale ? kPeekIsWhole : kStoredOnce, *job);
+    // An owner that has forgotten the dead letter has the message at both places.
+    if (const Job* former = job->former.get();
+        former != nullptr && (former->place == job->place || former->place == seen.place) &&
+        !judge_.is_covered(breach))
+      breach = breach_of(promise_of_ending(*former), *former);
+    broken(breach, *job, cat("also at ", seen.place.partition, ':', seen.place.offset));
+    return nullptr;
   }
   job->place = seen.place;
   job->seen_at = std::min(job->seen_at, span.to);

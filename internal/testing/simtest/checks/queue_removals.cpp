@@ -26,8 +26,7 @@ bool lacked_space(const Judge& judge, Time at) {
 
 // A size limit takes remote messages only to unblock producers.
 Time Queue::kept_for(const Job& job, const Removal& removal) const {
-  const bool is_done =
-      job.ending != Ending::none || job.may_be_carried || job.may_vanish || may_die(job);
+  const bool is_done = job.ending != Ending::none || job.may_vanish || may_die(job);
   if (!is_done) return least_retention_;
   const bool is_local = job.place->offset >= removal.local_from ||
                         removal.local_stand_ins.contains(job.place->offset);
@@ -40,9 +39,7 @@ void Queue::removed(const Removal& removal) {
   for (Job* job : all()) {
     if (!job->place || job->place->partition != removal.end.partition) continue;
     if (job->ending == Ending::none && !job->may_vanish && !has_had_size_limit_ &&
-        !lacked_space(judge_, removal.at) &&
-        (std::ranges::count(removal.unsafe_copies, job->content.id) > 0 ||
-         removal.unsafe_stand_ins.contains(job->place->offset)))
+        !lacked_space(judge_, removal.at) && removal.unsafe_stand_ins.contains(job->place->offset))
       broken(kKeptForItsTime, *job, "its object goes before its copy is uploaded");
     if (job->place->offset >= removal.end.offset) continue;
     if (removal.stragglers.contains(job->place->offset)) {

@@ -129,12 +129,11 @@ void StoreWatch::write_as_rival(Nanos until, bool is_old_release) {
   if (newest_->store_id != 0) {
     if (!rival_since_) rival_since_ = newest_->applied;
     const std::uint64_t id = newest_->store_id;
-    const bool overwrites = is_old_release || newest_->feature_level < kMachineFaultsFeatureLevel;
     const tiering::Pulse read =
-        overwrites ? writer_object_in(bucket_, id) : newest_pulse_in(bucket_, id);
+        is_old_release ? writer_object_in(bucket_, id) : newest_pulse_in(bucket_, id);
     const tiering::Pulse next{read.serial + 1, static_cast<std::uint64_t>(sim_.now().count())};
     const std::string key =
-        overwrites ? tiering::writer_key(id) : tiering::pulse_prefix(id) + pulse_name(next);
+        is_old_release ? tiering::writer_key(id) : tiering::pulse_prefix(id) + pulse_name(next);
     bucket_.objects[key] = tiering::encode_pulse(next);
   }
   sim_.after(kSimulatedPulse, sim::kWorld, "rival pulse",

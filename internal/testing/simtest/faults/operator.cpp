@@ -65,9 +65,12 @@ Task<void> Operator::await_founders() {
   co_await await_ready(cluster_.joined());
   co_await await("the feature level", 1min, [this] {
     return cluster_.newest() &&
-           cluster_.newest()->feature_level >= cluster_.member(0).feature_level &&
+           cluster_.newest()->feature_level >= cluster_.member(0).release.feature_level &&
            cluster_.newest()->members.size() == cluster_.joined().size();
   });
+  const bool is_mixed =
+      cluster_.member(0).release != cluster_.member(cluster_.joined().back()).release;
+  cluster_.judge.reach.hit("seen: a mixed cluster", is_mixed ? 1 : 0);
   co_await client_.wait(1s);
 }
 
@@ -211,26 +214,27 @@ Task<void> Operator::restart() {
   const std::vector<int> nodes{node_};
   co_await stop(nodes);
   co_await let_last();
-  cluster_.member(node_).feature_level = kSupportedFeatureLevel;
+  cluster_.upgrade(node_);
   cluster_.start(node_);
   co_await await_ready(nodes);
 }
 
 Task<void> Operator::stop_all() { co_await stop(cluster_.joined()); }
 
+// The members of the previous release return upgraded.
 Task<void> Operator::restart_all() {
   const std::vector<int> nodes = cluster_.joined();
-  const bool is_old = cluster_.newest()->feature_level < kSupportedFeatureLevel;
   constexpr Task<void> (Operator::* kStarts[])() = {
       &Operator::restart_once_safe, &Operator::start_one_late, &Operator::stop_all_again};
   const std::uint64_t start = sim::Rng(random_).below(2 * std::size(kStarts));
   const bool has_odd_start = start < std::size(kStarts) && nodes.size() > 1 && !action_.empty();
-  begin(is_old ? kStopOfOldCluster : kOrderlyStop, {nodes.begin(), nodes.end()});
+  begin(kOrderlyStop, {nodes.begin(), nodes.end()});
   if (has_odd_start && has_failures() && random_.below(5) < 3) {
     co_await stop_without_leader();
   } else {
     co_await stop(nodes);
   }
+  for (const int node : nodes) cluster_.upgrade(node);
   if (has_odd_start) {
     co_await (this->*kStarts[start])();
   } else {
@@ -348,6 +352,8 @@ Task<void> Operator::restart_at_end() {
   action_ = {};
   co_await restart_all();
   cluster_.end_incident(*std::exchange(incident_, std::nullopt));
+  co_await await("the raise of the feature level", 1min,
+                 [this] { return cluster_.newest()->feature_level == kSupportedFeatureLevel; });
 }
 
 Task<void> Operator::join() {
@@ -455,7 +461,6 @@ Task<void> Operator::break_link() {
 
 // Some nodes reach each other only through this one, so it must not stop.
 Task<void> Operator::check_relay_is_kept(int node) {
-  if (cluster_.newest()->feature_level < kPartialFailuresFeatureLevel) co_return;
   const std::string& relay = cluster_.machine(node).host();
   const Reply verdict =
       co_await client_.once({"GET", cat("/v1/cluster/members/", relay, "/safe-to-stop")});
@@ -481,11 +486,8 @@ Task<void> Operator::step_clock(Time by) {
   if (when == 0) step();
   co_await client_.wait(1ms * random_.below(2U << random_.below(12)));
   const bool crashes = random_.below(2) == 0;
-  const bool is_old = nodes.size() > 1 && cluster_.newest()->feature_level < kSupportedFeatureLevel;
-  const std::size_t down = cluster_.begin_incident(crashes  ? kPowerCut
-                                                   : is_old ? kStopOfOldCluster
-                                                            : kOrderlyStop,
-                                                   {nodes.begin(), nodes.end()});
+  const std::size_t down =
+      cluster_.begin_incident(crashes ? kPowerCut : kOrderlyStop, {nodes.begin(), nodes.end()});
   if (!crashes) co_await stop(nodes);
   for (const int node : crashes ? nodes : std::vector<int>())
     cluster_.machine(node).kill_soon(Kill::power_cut);

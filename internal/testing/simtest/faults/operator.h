@@ -34,6 +34,7 @@ class Operator {
   // Injects the plan's lasting fault, if it has one, and heals it once `is_over` holds. Calls
   // `resume_clients` as the fault begins.
   Task<void> make_fault_last(std::function<void()> resume_clients, std::function<bool()> is_over);
+  // Restarts all nodes, and waits until the cluster has the newest feature level.
   Task<void> restart_at_end();
   Task<void> stop_all();
   // Fails the run unless `done` holds within that time.

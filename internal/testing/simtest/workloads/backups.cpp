@@ -22,9 +22,8 @@ Result<std::string> result_of(Reply reply) {
                                                                    : Errc::invalid_argument;
   Error error(code, reply.text);
   const std::string_view named = reply.headers.get("X-Narad-Reason").value_or("");
-  for (const ErrorReason& reason : {reasons::kTopicNotFound, reasons::kLevelRising}) {
-    if (named.find(reason.name) != std::string_view::npos) error = error.with_reason(reason);
-  }
+  if (named.find(reasons::kTopicNotFound.name) != std::string_view::npos)
+    error = error.with_reason(reasons::kTopicNotFound);
   return error;
 }
 
@@ -152,7 +151,7 @@ Task<Result<std::string>> Family::send_for_restore(Backup& run, backup::Request 
   co_return cat(R"({"users":[],"topics":)", to_json(own), '}');
 }
 
-Task<bool> Family::take_backup(Backup& run) {
+Task<void> Family::take_backup(Backup& run) {
   backup::BackupOptions options;
   for (const Queue& queue : queues_) options.patterns.push_back(queue.name());
   if (!run.temporary.empty()) options.patterns.push_back(run.temporary);
@@ -168,9 +167,8 @@ Task<bool> Family::take_backup(Backup& run) {
     const auto report = co_await backup::take_backup(context, options, append);
     if (report && report.value().is_finished) {
       cluster_.judge.reach.hit("seen: a backup with several rounds", report.value().rounds > 1);
-      co_return true;
+      co_return;
     }
-    if (!report && report.error().code() == Errc::conflict) co_return false;  // the feature level
     cluster_.judge.reach.hit("seen: an incomplete backup");
     const std::string why = report ? report.value().catalog.missing.front() : report.error().text();
     // The time of the family's own operations does not count.
@@ -310,7 +308,7 @@ Task<void> Family::back_up(Queue&) {
   for (const Job* job : top().all()) {
     if (top().is_long_finished(*job)) run.finished_before.emplace(top_, job->content.number);
   }
-  if (!co_await take_backup(run)) co_return;
+  co_await take_backup(run);
   if (co_await restore_backup(run)) co_await judge_restored(run);
   for (auto queue = queues_.rbegin(); queue != queues_.rend(); ++queue)
     (void)co_await client_.insist({"DELETE", cat("/v1/topics/", run.prefix, queue->name())});

@@ -14,7 +14,7 @@ Task<void> Family::remove(Queue& queue) {
   if (job == nullptr) co_return;
   // Only a long payload is that of one job alone.
   constexpr std::size_t kDistinctBytes = 24;
-  if (job->content.bytes > kDistinctBytes && !cluster_.judge.carries && chance(50))
+  if (job->content.bytes > kDistinctBytes && chance(50))
     co_return co_await discard(queue, *job, job->content.payload().substr(1, kDistinctBytes));
   queue.deleted(*job, co_await ask_by_id(queue, *job, {"DELETE", ""}));
 }

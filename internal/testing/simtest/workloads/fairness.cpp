@@ -67,8 +67,7 @@ Task<void> App::fairness_workload() {
   Result<Topic> created = Error(Errc::unavailable, "");
   while (!created) {
     co_await sleep_for(env_, 500ms);
-    if (node_.broker().view()->feature_level == kSupportedFeatureLevel)
-      created = co_await node_.broker().create_topic(spec);
+    created = co_await node_.broker().create_topic(spec);
   }
   const std::uint32_t workers = option("fair_workers"), batch = option("fair_batch");
   FairRun run{created.value(), batch, env_.clock.mono() + 4s,

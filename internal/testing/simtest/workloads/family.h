@@ -183,7 +183,7 @@ class Family {
   struct Backup;
   Task<Result<std::string>> send_for_backup(Backup& run, backup::Request request);
   Task<Result<std::string>> send_for_restore(Backup& run, backup::Request request);
-  Task<bool> take_backup(Backup& run);
+  Task<void> take_backup(Backup& run);
   Task<bool> restore_backup(Backup& run);
   void compare_restored(const Backup& run, Queue& queue, const std::vector<Sighting>& listed);
   Task<void> judge_restored(Backup& run);

@@ -16,7 +16,6 @@ constexpr std::size_t kUnreportedBytesMax = 170'000;
 // committed.
 Task<void> Family::work_on_full_disks() {
   drains_ = true;
-  const bool keeps_room = cluster_.newest()->feature_level >= kStragglersFeatureLevel;
   for (std::uint64_t left = chance(50) ? 20 : 0; left > 0; --left) (void)co_await send();
   for (const Time until = now() + 18s; now() < until;) {
     (void)co_await send();
@@ -27,7 +26,7 @@ Task<void> Family::work_on_full_disks() {
     if (!queue.settings().ordered || !cluster_.a_full_node_is_down)
       co_await finish_committed(queue);
   }
-  if (keeps_room) check_room_for_freeing();
+  check_room_for_freeing();
   if (!cluster_.a_full_node_is_down) co_await await_freeing(top());
   cluster_.judge.reach.hit("seen: work on full disks");
 }

@@ -293,7 +293,7 @@ Task<void> Outage::run() {
 
 Task<void> recover_from_outage(Cluster& cluster) {
   Outage outage(cluster);
-  if (cluster.newest()->feature_level >= kStragglersFeatureLevel) co_await outage.run();
+  co_await outage.run();
 }
 
 }  // namespace narad::simtest::swarm

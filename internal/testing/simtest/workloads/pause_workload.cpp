@@ -75,8 +75,7 @@ Task<void> App::pause_or_throttle(Rng& random) {
     metastore::SetMoveRate throttle{rates[random.below(std::size(rates))]};
     // Without a rate, alternate between the gentle throttle and none.
     const metastore::ViewPtr view = node_.metastore().view();
-    throttle.gentle = !throttle.bytes_per_second && !view->moves_gentle &&
-                      view->feature_level >= kPlansFeatureLevel;
+    throttle.gentle = !throttle.bytes_per_second && !view->moves_gentle;
     metastore::Command rate = throttle;
     auto set = co_await node_.metastore().propose(std::move(rate));
     if (set && set.value().done()) world_.reach_.hit("operator: throttled moves");

@@ -95,7 +95,6 @@ Task<void> App::plan_operator() {
     co_await sleep_for(env_, pause(random, world_.in_time(4s)));
     if (world_.phase_ != Phase::faults) co_return;
     const metastore::ViewPtr view = node_.metastore().view();
-    if (view->feature_level < kPlansFeatureLevel) continue;
     const RaftIndex recorded = draw_recorded(*view, random);
     const std::uint64_t dice = recorded == RaftIndex(0) ? 5 : random.below(6);
     if (dice == 0) {
@@ -218,9 +217,7 @@ bool World::end_plans() {
     }
   });
   const bool intact = wiped_.empty() && damaged_.empty();
-  if (intact && state->feature_level >= kPlansFeatureLevel && plan_.seed % 2 == 1) {
-    check_plan_and_revert();
-  }
+  if (intact && plan_.seed % 2 == 1) check_plan_and_revert();
   return true;
 }
 

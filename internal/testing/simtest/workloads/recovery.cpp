@@ -32,7 +32,7 @@ bool has_all_partitions_in_use(App& app) {
   bool all = view->topics.size() == kRecoveryTopics;
   each_log(view.get(),
            [&](const LogName&, const Topic&, const Assignment& a) { all = all && a.used; });
-  return all && view->feature_level >= kRecoveryFeatureLevel;
+  return all;
 }
 
 // Returns the payloads in all logs on the disk, and those in its WAL that are not dispatched.

@@ -8,6 +8,7 @@
 #include "internal/core/model/messages/attributes.h"
 #include "internal/testing/simtest/checks/tenant_oracle.h"
 #include "internal/testing/simtest/world/light_world.h"
+#include "internal/testing/simtest/world/previous_release.h"
 
 namespace narad::simtest {
 
@@ -37,8 +38,7 @@ class TenantWorld final : public LightWorld {
     return at.node.broker().view()->topics.get(kTenantTopic);
   }
   void configure(node::NodeOptions& options, sim::Machine& machine) override {
-    if (machine.id() == 0 && option("old_member") != 0)
-      options.release.feature_level = kSpareTurnsFeatureLevel - 1;
+    if (machine.id() == 0 && option("old_member") != 0) options.release = previous_release();
   }
   Task<void> serve(LightNode& at, sim::Machine& machine) override;
   Task<void> work(LightNode& at, std::set<std::uint64_t>& acking);
@@ -88,7 +88,6 @@ Task<void> TenantWorld::serve(LightNode& at, sim::Machine& machine) {
       at.clients.spawn("worker", work(at, acking_[machine.id()]));
   }
   for (; machine.id() == 0 && !has_topic_; co_await sleep_for(at.env, 500ms)) {
-    if (at.node.broker().view()->feature_level < kFairTopicsFeatureLevel) continue;
     metastore::TopicSpec spec;
     spec.name = kTenantTopic;
     spec.partitions = option("partitions");

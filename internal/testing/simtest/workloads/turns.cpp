@@ -31,10 +31,9 @@ Task<void> Family::finish_all(Queue& queue) {
   co_await ack_all(queue);
 }
 
-// Below level 14, each owner applies the rule to its own partitions alone.
 std::function<bool()> Family::watch_turns(Queue& queue, Time began) {
   return [this, &queue, began, doubts = queue.doubts()] {
-    return !cluster_.judge.carries && !cluster_.judge.has_incident_in({began - 10s, now()}) &&
+    return !cluster_.judge.has_incident_in({began - 10s, now()}) &&
            cluster_.has_owners_since(queue.name()) < began && queue.doubts() == doubts;
   };
 }

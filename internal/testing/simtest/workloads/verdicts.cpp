@@ -640,8 +640,9 @@ RunResult VerdictWorld::run() {
       return at != nullptr && holds(*at->node.broker().view());
     });
   };
+  const std::size_t nodes = machines_.size();
   wait_for("the cluster", [&] {
-    return all_serve([](const auto& view) { return view.feature_level == kSupportedFeatureLevel; });
+    return all_serve([nodes](const auto& view) { return view.members.size() == nodes; });
   });
   command<Topic>("the topic", [&](node::Node& node) { return node.broker().create_topic(spec); });
   wait_for("the topic",

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/config/defaults.h"
 #include "internal/node/node.h"
 #include "internal/testing/simtest/faults/disks.h"
 #include "internal/testing/simtest/faults/padding.h"
+#include "internal/testing/simtest/world/previous_release.h"
 #include "pkg/env/process.h"
 #include "pkg/objstore/sim/server.h"
 #include "pkg/sqlite/database.h"
@@ -21,8 +21,6 @@ constexpr std::uint64_t kDiskBytes = 128U << 20U;
 
 Config config_of(const Cluster& cluster, int node, int founders) {
   Config config;
-  config.defaults = kLatestDefaults;
-  config.http.contract = 3;
   config.sqs.addr = cat(':', kSqsPort);
   config.security.enabled = false;
   config.storage.data_dir = "/data";
@@ -89,14 +87,13 @@ Cluster::Cluster(const sim::Plan& run_plan, Defect defect, bool echo_log)
   sim::Rng sqlite_random = sim.stream("sqlite");
   sqlite::reseed_randomness(sqlite_random);
   bucket.lifecycle = "";
-  judge.carries = plan.option("old_members", 0) > 0;
   clients_.log().set_echo(echo_log);
   objstore::sim::serve_on(store_, bucket);
   clients_.boot([](Env& env) { return std::make_shared<TaskGroup>(env); });
   for (int i = 0; i <= founders_; ++i) {
     const bool is_old = i < plan.option("old_members", 0);
     members.push_back({std::make_unique<sim::Machine>(sim, net, i, cat('n', i)),
-                       kSupportedFeatureLevel - (is_old ? 1 : 0)});
+                       is_old ? previous_release() : node::NodeOptions().release});
     sim::SimFs& disk = machine(i).disk();
     prepare_disks(i);
     disk.faults.capacity_bytes = kDiskBytes;
@@ -122,7 +119,7 @@ void Cluster::prepare_disks(int node) const {
 std::shared_ptr<Cluster::Process> Cluster::make_process(int node, Env& env) {
   Config config = config_of(*this, node, founders_);
   node::NodeOptions options;
-  options.release.feature_level = member(node).feature_level;
+  options.release = member(node).release;
   if (plan.option("knobs", 0) != 0) draw_knobs(sim, config, options);
   options.wrap_dead_letter_target = std::bind_front(plant_in_dead_letters, defect_);
   options.on_freeing = [this, node](const TopicPartition& id, Offset below) {
@@ -152,6 +149,8 @@ void Cluster::start(int node, Time delay) {
       machine(node).boot([this, node](Env& env) { return make_process(node, env); });
   });
 }
+
+void Cluster::upgrade(int node) { member(node).release = node::NodeOptions().release; }
 
 void Cluster::stop(int node) {
   if (!machine(node).up()) return;
@@ -245,7 +244,11 @@ void Cluster::observe() {
     note(member(node).spent_since, 987);
     if (!machine(node).up() || !machine(node).component<Process>().runs) continue;
     metastore::ViewPtr view = machine(node).component<Process>().node.broker().view();
-    if (!newest_ || view->applied > newest_->applied) newest_ = std::move(view);
+    if (newest_ && view->applied <= newest_->applied) continue;
+    if (newest_ && view->feature_level > newest_->feature_level && has_faults_to_come &&
+        plan.option("old_members", 0) > 0)
+      judge.reach.hit("seen: a raise of the feature level under load");
+    newest_ = std::move(view);
   }
   for (Incident& incident : judge.incidents) {
     if (incident.span.to == Time::max()) note_partitions(incident);

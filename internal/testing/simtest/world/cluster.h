@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
+#include "internal/core/model/feature_level.h"
 #include "internal/testing/simtest/checks/freeing_watch.h"
 #include "internal/testing/simtest/checks/judge.h"
 #include "internal/testing/simtest/faults/defects.h"
@@ -24,9 +25,9 @@ class Cluster {
  public:
   struct Member {
     std::unique_ptr<sim::Machine> machine;
-    std::uint64_t feature_level = 0;  // that its next start supports
-    bool joined = false;              // it has been started, and has not been removed
-    bool in_rotation = false;         // a load balancer would send requests to it
+    NodeRelease release;       // of its next start
+    bool joined = false;       // it has been started, and has not been removed
+    bool in_rotation = false;  // a load balancer would send requests to it
     bool leaves = false;
     Time short_since = Time::max();        // its disk has had less than 4 % free
     Time scarce_since = Time::max();       // and less than a redrive must leave
@@ -42,6 +43,8 @@ class Cluster {
   void prepare_disks(int node) const;
   // Starts the node after `delay`.
   void start(int node, Time delay = Time(0));
+  // Makes the node run this release from its next start on.
+  void upgrade(int node);
   // Begins an orderly stop, after which the process exits.
   void stop(int node);
   // Kills the clients and the nodes. Call it before anything that their tasks use is destroyed.

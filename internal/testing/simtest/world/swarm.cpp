@@ -184,6 +184,8 @@ std::vector<std::string> swarm_marks(std::string_view scenario) {
                                  "seen: a woken poll",
                                  "seen: a salvaged message",
                                  "seen: a move",
+                                 "seen: a mixed cluster",
+                                 "seen: a raise of the feature level under load",
                                  "seen: a drain beside a lasting fault",
                                  "seen: a recovery from an outage"};
   for (const swarm::Family::Operation& operation : swarm::Family::operations())
