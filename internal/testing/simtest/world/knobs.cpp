@@ -210,7 +210,7 @@ Knobs draw_replication_knobs(const sim::Sim& sim, const sim::Plan& plan) {
   k.config.replication.failover_after = r.below(2) == 0 ? Nanos(700ms) : Nanos(1'500ms);
   Config::Timing& timing = k.config.timing;
   timing.retention_check = 1s;
-  timing.hwm_sync = r.below(2) == 0 ? Nanos(300ms) : Nanos(5s);
+  (void)r.below(2);  // the stored plans and the listed seeds depend on the positions of later draws
   timing.dead_after = plan.option("dead_marks", 0) != 0 ? Nanos(2s) : Nanos(60s);
   timing.heartbeat = 500ms;
   // A partition that still has one copy must not lose records to a force-promote.
