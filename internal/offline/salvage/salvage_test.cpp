@@ -311,7 +311,6 @@ TEST(DueTimes, HistoryAndJournalWithoutAcks_TheLaterOneCountsForTheLogOnly) {
   put(fs, kCopy + "/consumer.deliveries",
       to_text(delivery::encode_history(kIncarnation.value(), written, history)));
   delivery::LeaseState journal;
-  journal.extended = true;
   journal.dues = {{{Offset(2), 0, 0, true}, written.plus(500)},
                   {{Offset(3), 1, 90'000, true}, written.plus(-500)},
                   {{Offset(7), 0, 9000, true}, written.plus(500)}};
