@@ -1,6 +1,6 @@
 #pragma once
 // What a message carries besides its key and payload: an id, headers, and the origin of a dead
-// letter. A cluster stores them from feature level 10 on. Pure.
+// letter. Pure.
 #include <array>
 #include <chrono>
 #include <cstdint>
@@ -42,7 +42,6 @@ struct Header {
 inline Header priority_header(int priority) { return {"Narad.Priority", std::to_string(priority)}; }
 inline constexpr std::size_t kMessageHeadersMax = 64;
 inline constexpr std::size_t kMessageHeadersBytesMax = 32 << 10;  // of all names and values
-// More than 7 days need feature level 12.
 inline constexpr std::chrono::milliseconds kDelayMax = std::chrono::days(365);
 
 // The message that a dead letter is a copy of.
@@ -60,7 +59,7 @@ struct DeadLetter {
 // Returns invalid_argument if the headers exceed the limits above, or a text is not UTF-8. The
 // server also checks the names.
 // Beyond kMessageHeadersBytesMax, they may use what the payload leaves of its 1 MiB. Such large
-// headers need feature level 13, and do not fit into a binary batch.
+// headers do not fit into a binary batch.
 Result<void> check_message_headers(const std::vector<Header>& headers,
                                    std::size_t payload_bytes = SIZE_MAX);
 bool are_large(const std::vector<Header>& headers);

@@ -11,7 +11,7 @@
 #include "pkg/json/document.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
-#include "pkg/reasons/older_releases.h"
+#include "pkg/reasons/from_text.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad {
@@ -29,7 +29,6 @@ namespace {
 constexpr std::uint32_t kPageMax = 1000;
 constexpr std::size_t kLocationShownMax = 200;
 constexpr client::Success kMessageOrNone{200, 204};
-// Selects the responses of contract 3 for one request.
 constexpr const char* kClientHeader = "X-Narad-Client";
 constexpr const char* kDefaultClientName = "narad-cpp";
 constexpr std::string_view kBinaryBatch = "application/vnd.narad.batch";
@@ -67,7 +66,6 @@ http::ClientRequest request_of(Method method, std::string target, std::string bo
   if (!content_type.empty()) {
     request.headers.add("Content-Type", content_type);
   } else if (method == Method::post || method == Method::put || method == Method::patch) {
-    // Contract 3 refuses these methods without a content type, even if they have no body.
     request.headers.add("Content-Type", "application/json");
   }
   request.repeatable = method == Method::get && body.empty();
@@ -77,11 +75,6 @@ http::ClientRequest request_of(Method method, std::string target, std::string bo
 
 std::string topic_target(std::string_view topic, std::string_view rest = {}) {
   return cat("/v1/topics/", encode_component(topic), rest);
-}
-
-// Returns whether a binary batch cannot carry the record's key as it is.
-bool needs_base64(const client::BatchRecord& record) {
-  return record.key.empty() || !is_utf8(record.key);
 }
 
 Result<void> check_delay_range(Nanos delay) {
@@ -96,14 +89,6 @@ Result<void> check_attributes_of(const client::BatchRecord& record) {
     return Error(Errc::invalid_argument, "give either a delay or deliver_at");
   }
   return client::check_message_headers(record.headers, record.value.size());
-}
-
-Error explain_batch_refusal(Error error) {
-  if (!error.has(reasons::kPredatesAttributes)) return error;
-  return Error(Errc::conflict,
-               "http 400: this server is older than release 0.11.0; ids, headers and delays need "
-               "cluster feature level 10")
-      .with_reason(reasons::kPredatesAttributes);
 }
 
 // The server also names the line of a refused record of NDJSON, but the caller has written none.
@@ -124,9 +109,9 @@ std::string message_target(std::string_view topic, const client::MessageId& id,
   return target;
 }
 
-// The 404 of a server that lacks the route must not read as "the message is gone".
+// The 404 from a wrong address must not read as "the message is gone".
 Error explain_missing_route(const Error& error) {
-  return error.has(reasons::kPredatesRoute) ? error.with_code(Errc::conflict) : error;
+  return error.has(reasons::kNoSuchRoute) ? error.with_code(Errc::conflict) : error;
 }
 
 bool has_control_character(std::string_view text) {
@@ -134,8 +119,7 @@ bool has_control_character(std::string_view text) {
 }
 
 http::ClientRequest consume_request(Method method, std::string_view topic,
-                                    const client::ConsumeOptions& options,
-                                    const std::string& client_name) {
+                                    const client::ConsumeOptions& options) {
   // The encoding applies if the response is JSON.
   std::string target = topic_target(topic, "/consume?encoding=base64");
   if (options.max > 1) target += cat("&max=", options.max);
@@ -144,10 +128,7 @@ http::ClientRequest consume_request(Method method, std::string_view topic,
   if (options.visibility != Nanos(0))
     target += cat("&visibility=", options.visibility.count(), "ns");
   http::ClientRequest request(method, std::move(target));
-  // The server lists a consumer by X-Narad-Client, or else by User-Agent, so both have the name.
-  request.headers.add("User-Agent", client_name);
   if (options.max > 1) {
-    request.headers.add(kClientHeader, client_name);
     request.headers.add("Accept", "application/vnd.narad.batch; version=2, application/json;q=0.5");
   }
   return request;
@@ -181,10 +162,6 @@ std::string ack_list_body(const std::vector<client::AckResult>& acks) {
   for (const client::AckResult& ack : acks) w.value(ack.handle);
   w.end_array().end_object();
   return w.take();
-}
-
-std::string ack_target(std::string_view topic, std::string_view handle) {
-  return topic_target(topic, cat("/ack?receipt_handle=", encode_component(handle)));
 }
 
 Error too_many_handles() {
@@ -230,6 +207,7 @@ Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout
   const bool binary_allowed = request.headers.get("Accept").value_or("").starts_with(kBinaryBatch);
   const bool changes_state = request.method != Method::get;
   request.target = base_ + request.target;
+  request.headers.add(kClientHeader, options_.name);
   if (!authorization_.empty()) request.headers.add("Authorization", authorization_);
   Deadline deadline = Deadline::after(env_, timeout);
   auto response = co_await http_.request(endpoint_, std::move(request), deadline);
@@ -241,7 +219,7 @@ Task<Result<Answer>> Client::exchange(http::ClientRequest request, Nanos timeout
     const Error said =
         client::error_of_response(r.status, r.headers.get(reasons::kHeader).value_or(""), r.body);
     std::string text = said.text();
-    if (said.has(reasons::kPredatesRoute)) text += cat("; this server does not offer ", what);
+    if (said.has(reasons::kNoSuchRoute)) text += cat("; this server does not offer ", what);
     if (r.status == 504 && changes_state) text += "; the request may have been carried out";
     error = said.with_text(std::move(text));
     if (const auto wait = parse_number<std::uint16_t>(r.headers.get("Retry-After").value_or(""))) {
@@ -320,9 +298,7 @@ Task<Result<client::TopicInfo>> Client::topic_settings(std::string name) {
 }
 
 Task<Result<std::string>> Client::topic_json(std::string name) {
-  http::ClientRequest request = request_of(Method::get, topic_target(name), {}, {});
-  request.headers.add(kClientHeader, options_.name);
-  NARAD_CO_TRY(auto answer, co_await exchange(std::move(request), options_.timeout, kOk));
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, topic_target(name)));
   co_return std::move(answer.body);
 }
 
@@ -404,8 +380,8 @@ Task<Result<void>> Client::produce_as_batch(std::string topic, std::string paylo
                      std::move(options.deduplication_id)});
   NARAD_CO_TRY(check_attributes_of(records.front()));
   std::vector<client::MessageId> ids;
-  const auto sent = co_await produce_batch(std::move(topic), std::move(records), options.partition,
-                                           client::Keys::generate_missing, &ids);
+  const auto sent =
+      co_await produce_batch(std::move(topic), std::move(records), options.partition, &ids);
   if (!sent) co_return client::about_single_record(sent.error());
   if (options.accepted_id != nullptr) *options.accepted_id = ids.empty() ? options.id : ids.front();
   co_return ok();
@@ -414,17 +390,16 @@ Task<Result<void>> Client::produce_as_batch(std::string topic, std::string paylo
 Task<Result<std::uint64_t>> Client::produce_batch(std::string topic,
                                                   std::vector<client::BatchRecord> records,
                                                   std::optional<PartitionId> partition,
-                                                  client::Keys keys,
                                                   std::vector<client::MessageId>* ids) {
-  NARAD_CO_TRY(std::string body, co_await post_batch(std::move(topic), records, partition, keys));
+  NARAD_CO_TRY(std::string body, co_await post_batch(std::move(topic), records, partition));
   co_return client::decode_accepted(std::move(body), ids);
 }
 
 Task<Result<client::Accepted>> Client::produce_salvaged(std::string topic,
                                                         std::vector<client::BatchRecord> records,
                                                         client::SalvageOptions options) {
-  NARAD_CO_TRY(std::string body, co_await post_batch(std::move(topic), records, options.partition,
-                                                     client::Keys::exact, options.restore));
+  NARAD_CO_TRY(std::string body,
+               co_await post_batch(std::move(topic), records, options.partition, options.restore));
   client::Sent sent;
   NARAD_CO_TRY(const std::uint64_t count,
                client::decode_accepted(std::move(body), &sent.ids, &sent.duplicates));
@@ -433,8 +408,7 @@ Task<Result<client::Accepted>> Client::produce_salvaged(std::string topic,
 
 Task<Result<std::string>> Client::post_batch(std::string topic,
                                              const std::vector<client::BatchRecord>& records,
-                                             std::optional<PartitionId> partition,
-                                             client::Keys keys, bool restore) {
+                                             std::optional<PartitionId> partition, bool restore) {
   if (records.empty() || records.size() > client::kBatchRecordsMax) {
     co_return Error(Errc::invalid_argument,
                     cat("a batch must have 1 to ", client::kBatchRecordsMax, " records"));
@@ -448,32 +422,21 @@ Task<Result<std::string>> Client::post_batch(std::string topic,
   if (partition) target += cat("?partition=", *partition);
   if (restore) target += partition ? "&restore=true" : "?restore=true";
   if (!std::ranges::all_of(records, client::fits_binary_batch)) {
-    std::string lines = client::encode_text_batch(records, keys);
+    std::string lines = client::encode_text_batch(records);
     auto sent =
         co_await call(kAccepted, Method::post, target, std::move(lines), "application/x-ndjson");
     if (!sent) co_return without_line_number(sent.error());
     co_return std::move(sent.value().body);
   }
-  if (keys == client::Keys::exact && std::ranges::any_of(records, needs_base64)) {
-    std::string lines = client::encode_exact_batch(records);
-    auto sent =
-        co_await call(kAccepted, Method::post, target, std::move(lines), "application/x-ndjson");
-    if (sent) co_return std::move(sent.value().body);
-    // An older server has stored nothing, and gets the binary batch.
-    if (!sent.error().has(reasons::kPredatesKeyBase64)) {
-      co_return explain_batch_refusal(sent.error());
-    }
-  }
   std::string body = client::encode_batch(records);
-  auto sent = co_await call(kAccepted, Method::post, std::move(target), std::move(body),
-                            std::string(kBinaryBatch));
-  if (!sent) co_return explain_batch_refusal(sent.error());
-  co_return std::move(sent.value().body);
+  NARAD_CO_TRY(auto answer, co_await call(kAccepted, Method::post, std::move(target),
+                                          std::move(body), std::string(kBinaryBatch)));
+  co_return std::move(answer.body);
 }
 
 Task<Result<std::vector<client::Received>>> Client::consume(std::string topic,
                                                             client::ConsumeOptions options) {
-  http::ClientRequest request = consume_request(Method::get, topic, options, options_.name);
+  http::ClientRequest request = consume_request(Method::get, topic, options);
   http::ClientResponse head;
   auto answer =
       co_await exchange(std::move(request), options_.timeout + options.wait, kMessageOrNone, &head);
@@ -489,56 +452,20 @@ Task<client::Consumed> Client::ack_and_consume(std::string topic, std::vector<st
     out.messages = too_many_handles();
     co_return out;
   }
-  if (!out.acks.empty() && consume_takes_acks_) {
-    http::ClientRequest request = consume_request(Method::post, topic, options, options_.name);
-    request.headers.add("Content-Type", "application/json");
-    request.body = ack_list_body(out.acks);
-    http::ClientResponse head;
-    auto answer = co_await exchange(std::move(request), options_.timeout + options.wait,
-                                    kMessageOrNone, &head);
-    if (head.status != 405) {
-      client::decode_ack_headers(head.headers.get("X-Narad-Acked").value_or(""),
-                                 head.headers.get("X-Narad-Ack-Results").value_or(""), out.acks);
-      out.messages = messages_of(std::move(answer), head.headers, topic, options);
-      co_return out;
-    }
-    consume_takes_acks_ = false;
+  if (out.acks.empty()) {
+    out.messages = co_await consume(std::move(topic), options);
+    co_return out;
   }
-  if (!out.acks.empty()) {
-    if (const Result<void> sent = co_await ack_separately(topic, out.acks); !sent) {
-      out.messages = sent.error();
-      co_return out;
-    }
-    if (!out.acks_to_retry().empty()) options.wait = Nanos(0);
-  }
-  out.messages = co_await consume(std::move(topic), options);
+  http::ClientRequest request = consume_request(Method::post, topic, options);
+  request.headers.add("Content-Type", "application/json");
+  request.body = ack_list_body(out.acks);
+  http::ClientResponse head;
+  auto answer =
+      co_await exchange(std::move(request), options_.timeout + options.wait, kMessageOrNone, &head);
+  client::decode_ack_headers(head.headers.get("X-Narad-Acked").value_or(""),
+                             head.headers.get("X-Narad-Ack-Results").value_or(""), out.acks);
+  out.messages = messages_of(std::move(answer), head.headers, topic, options);
   co_return out;
-}
-
-Task<Result<void>> Client::ack_separately(std::string topic, std::vector<client::AckResult>& acks) {
-  if (acks.size() == 1) {
-    http::ClientRequest request =
-        request_of(Method::post, ack_target(topic, acks[0].handle), {}, {});
-    http::ClientResponse head;
-    const auto answer = co_await exchange(std::move(request), options_.timeout, kNoContent, &head);
-    const int status = head.status;
-    const bool about_the_handle = status == 400 || status == 410 || status == 421 ||
-                                  status == 500 || status == 502 || status == 503 || status == 504;
-    if (!answer && !about_the_handle) co_return answer.error();
-    acks[0].status = status;
-    if (!answer) acks[0].code = client::gone_code(answer.error());
-    co_return ok();
-  }
-  std::vector<std::string> handles;
-  handles.reserve(acks.size());
-  for (const client::AckResult& ack : acks) handles.push_back(ack.handle);
-  NARAD_CO_TRY(auto results,
-               co_await settle(std::move(topic), client::AckMode::ack, std::move(handles)));
-  if (results.size() != acks.size()) {
-    co_return Error(Errc::data_loss, "the server's response does not have a result for each ack");
-  }
-  acks = std::move(results);
-  co_return ok();
 }
 
 Task<Result<std::optional<client::Received>>> Client::replay(std::string topic,
@@ -553,7 +480,8 @@ Task<Result<std::optional<client::Received>>> Client::replay(std::string topic,
 
 Task<Result<void>> Client::settle_one(std::string topic, std::string handle,
                                       std::string mode_query) {
-  std::string target = ack_target(topic, handle) + mode_query;
+  std::string target =
+      topic_target(topic, cat("/ack?receipt_handle=", encode_component(handle), mode_query));
   NARAD_CO_TRY(co_await call(kNoContent, Method::post, std::move(target)));
   co_return ok();
 }
@@ -667,8 +595,6 @@ Task<Result<client::PeekPage>> Client::peek(std::string topic, client::PeekOptio
   target += client::filter_query(options.filter);
   NARAD_CO_TRY(auto answer, co_await call(kOk, Method::get, std::move(target)));
   NARAD_CO_TRY(auto page, client::decode_peek_page(std::move(answer.body)));
-  if (!options.filter.empty() && !page.examined)
-    co_return Error(Errc::conflict, "the server is older than 0.14.0, and cannot search messages");
   if (!page.next_page_token.empty() && page.next_page_token == options.page_token) {
     co_return Error(Errc::data_loss, "cannot peek: the server's page token does not advance");
   }

@@ -9,9 +9,7 @@
 // A Client is used on a single loop. Calls may run concurrently, each on its own pooled connection.
 // Payloads are fetched in binary or as base64, so they arrive byte for byte as they were produced.
 //
-// The client works with both values of the server's http.contract, and with older servers. It sends
-// X-Narad-Client only to consume a batch and to read one topic. Every consume has the client's name
-// in User-Agent.
+// Every request has the client's name in X-Narad-Client.
 //
 // Errors:
 //  - A response with status 400 or above gives the text "http CODE: <the server's message>" and the
@@ -51,13 +49,13 @@ struct ClientOptions {
 };
 
 struct ProduceOptions {
-  std::string key{};                       // empty: the server generates one
+  std::string key{};                       // empty: the message has none
   std::optional<PartitionId> partition{};  // overrides the key
-  // These three need feature level 10, as in a BatchRecord. An older server refuses them.
+  // These three are as in a BatchRecord.
   std::vector<Header> headers{};
   Nanos delay{0};
   MessageId id{};
-  // Receives the id of the accepted message, which is empty below feature level 10. May be null.
+  // Receives the id of the accepted message. May be null.
   MessageId* accepted_id = nullptr;
   std::optional<UnixMillis> deliver_at{};  // instead of `delay`, as in a BatchRecord
   std::string deduplication_id{};          // as in a BatchRecord
@@ -65,13 +63,12 @@ struct ProduceOptions {
 
 struct SendOptions {
   std::optional<PartitionId> partition{};  // not for a topic with a deduplication window
-  Keys keys = Keys::generate_missing;
   // No request is repeated later than this after the first. Keep it below the topic's window.
   Nanos patience = std::chrono::seconds(20);
 };
 
 struct Sent {
-  // In the order of the records; none below feature level 10. A duplicate has its original's id.
+  // In the order of the records. A duplicate has its original's id.
   std::vector<MessageId> ids;
   // The indices of the records that an earlier call had stored.
   std::vector<std::size_t> duplicates;
@@ -79,8 +76,7 @@ struct Sent {
 
 struct SalvageOptions {
   std::optional<PartitionId> partition{};
-  // Skips the topic's schema and its need for keys, if this user may manage the topic. A server
-  // before release 0.14.0 ignores it.
+  // Skips the topic's schema and its need for keys, if this user may manage the topic.
   bool restore = false;
 };
 
@@ -95,8 +91,7 @@ struct ConsumeOptions {
   std::optional<PartitionId> partition{};
   // With an empty result, receives the number of partitions that could not be read. May be null.
   std::uint32_t* unavailable_partitions = nullptr;
-  // The length of the leases, up to 12 hours; 0: the topic's visibility timeout. It needs feature
-  // level 10, and a server before release 0.11.0 ignores it.
+  // The length of the leases, up to 12 hours; 0: the topic's visibility timeout.
   Nanos visibility{0};
   // With an empty result, receives the limits that hold back ready messages, separated by commas,
   // such as "max_in_flight_per_partition". It has "paused" if the topic is paused, even if no
@@ -104,19 +99,18 @@ struct ConsumeOptions {
   std::string* limits_reached = nullptr;
 };
 
-// Each option needs feature level 10, and an older server refuses it.
 struct SettleOptions {
   Nanos visibility{0};  // for an extend: the lease's new length; 0: the topic's visibility timeout
   // For an ack or an extend: succeed after the lease has ended, if the message is not settled. An
   // extend also needs that nobody else holds it.
   bool late = false;
   // For a reject or a nack: any text. The dead letter keeps its beginning and its end, up to
-  // kReasonBytesMax. A server before release 0.14.0 refuses it in a batch of nacks.
+  // kReasonBytesMax.
   std::string reason{};
   // For an extend: receives the Unix time at which the leases end at the earliest, or 0 if the
   // server does not say. May be null.
   std::int64_t* lease_expires_at_ms = nullptr;
-  // For a nack, or from feature level 13 on for a release: the time until the next delivery.
+  // For a nack or a release: the time until the next delivery.
   std::optional<Nanos> delay{};
 };
 
@@ -147,8 +141,7 @@ class Client {
   Task<Result<client::TopicPage>> list_topics(std::uint32_t limit, std::string page_token);
   // Returns all topics, fetching every page.
   Task<Result<std::vector<client::TopicInfo>>> all_topics();
-  // Returns the topic with its partitions. A partition whose owner is down is not available(); an
-  // older server fails the whole call instead.
+  // Returns the topic with its partitions. A partition whose owner is down is not available().
   Task<Result<client::TopicInfo>> topic(std::string name);
   // Like topic(), but it also succeeds while an owner cannot open one of the partitions. The result
   // then comes from the list of topics, which has no statistics and no schema.
@@ -158,8 +151,8 @@ class Client {
   // Returns the versions of the topic's schema, oldest first.
   Task<Result<std::vector<client::SchemaVersion>>> schema_history(std::string name);
   Task<Result<client::TopicInfo>> change_topic(std::string name, client::TopicChange change);
-  // A paused topic accepts messages and settlements, and grants no lease. Both calls need feature
-  // level 12, and are safe to repeat.
+  // A paused topic accepts messages and settlements, and grants no lease. Both calls are safe to
+  // repeat.
   Task<Result<client::TopicInfo>> pause_topic(std::string name);
   Task<Result<client::TopicInfo>> resume_topic(std::string name);
   Task<Result<void>> delete_topic(std::string name);
@@ -176,18 +169,15 @@ class Client {
   // Produces all of the records or none, and returns the number accepted. Returns invalid_argument
   // if there are none or more than kBatchRecordsMax. See also client::refused_record().
   //
-  // With Keys::exact, a batch with a binary or absent key is sent in base64, which makes it a third
-  // larger. A server that cannot store such keys treats the batch as with Keys::generate_missing.
-  // A batch with a `deliver_at`, or with a delay above 49 days, is sent in base64 too.
+  // A batch with a `deliver_at`, or with a delay above 49 days, is sent in base64, which makes it a
+  // third larger.
   //
-  // If `ids` is not null, it receives the ids of the messages in order, or none below feature level
-  // 10. It must outlive the task.
+  // If `ids` is not null, it receives the ids of the messages in order. It must outlive the task.
   Task<Result<std::uint64_t>> produce_batch(std::string topic,
                                             std::vector<client::BatchRecord> records,
                                             std::optional<PartitionId> partition = {},
-                                            client::Keys keys = client::Keys::generate_missing,
                                             std::vector<client::MessageId>* ids = nullptr);
-  // Like produce_batch() with Keys::exact, for records that a broker has stored before.
+  // Like produce_batch(), for records that a broker has stored before.
   Task<Result<client::Accepted>> produce_salvaged(std::string topic,
                                                   std::vector<client::BatchRecord> records,
                                                   client::SalvageOptions options);
@@ -205,8 +195,7 @@ class Client {
   Task<Result<std::vector<client::Received>>> consume(std::string topic,
                                                       client::ConsumeOptions options = {});
   // Acks up to kAckHandlesMax handles and then consumes, in one request. The server applies the
-  // acks before it waits, and does not wait if one of them should be retried. An older server gets
-  // two requests with the same effect, and the client remembers that for its lifetime.
+  // acks before it waits, and does not wait if one of them should be retried.
   Task<client::Consumed> ack_and_consume(std::string topic, std::vector<std::string> handles,
                                          client::ConsumeOptions options = {});
   // Reads one record without leasing it. Returns nullopt at or past the high watermark, and
@@ -221,18 +210,17 @@ class Client {
   Task<Result<void>> extend(std::string topic, std::string handle);
   // Releases the lease, so that the message is redelivered after the topic's backoff, if any.
   Task<Result<void>> nack(std::string topic, std::string handle);
-  // Like the call above, but `delay` replaces the topic's backoff. An older server ignores it.
+  // Like the call above, but `delay` replaces the topic's backoff.
   Task<Result<void>> nack(std::string topic, std::string handle, Nanos delay);
-  // The same with a `reason` or a `delay`. An older server ignores the reason.
+  // The same with a `reason` or a `delay`.
   Task<Result<void>> nack_with(std::string topic, std::string handle,
                                client::SettleOptions options);
   // Like ack() and extend() above, with options.
   Task<Result<void>> ack(std::string topic, std::string handle, client::SettleOptions options);
   Task<Result<void>> extend(std::string topic, std::string handle, client::SettleOptions options);
-  // Gives the message back at once, without counting the delivery. A server before release 0.11.0
-  // returns invalid_argument, and a cluster below feature level 5 returns conflict.
+  // Gives the message back at once, without counting the delivery.
   Task<Result<void>> release(std::string topic, std::string handle);
-  // The same, but it is delivered again only after `delay`. Needs feature level 13.
+  // The same, but it is delivered again only after `delay`.
   Task<Result<void>> snooze(std::string topic, std::string handle, Nanos delay);
   // Sends the message to the dead-letter topic at once. Returns conflict if the topic has none.
   Task<Result<void>> reject(std::string topic, std::string handle, std::string reason = {});
@@ -247,14 +235,13 @@ class Client {
   Task<Result<std::vector<client::Backlog>>> backlogs();
   // Lists unsettled messages by partition and offset, without leasing them.
   Task<Result<client::PeekPage>> peek(std::string topic, client::PeekOptions options = {});
-  // Counts the messages that the filter selects by their causes, fetching every page. Needs feature
-  // level 13.
+  // Counts the messages that the filter selects by their causes, fetching every page.
   Task<Result<client::CauseSummary>> causes(std::string topic, client::MessageFilter filter = {});
-  // The next four calls act on the unsettled message with the given id, and need feature level 12.
+  // The next four calls act on the unsettled message with the given id.
   // They return not_found if the message is unknown, settled or expired, or if the topic does not
   // exist (with reasons::kTopicNotFound). They return unavailable if the server cannot be certain,
-  // and conflict if it is too old. After an error for which client::may_have_taken_effect(), a
-  // change is safe to repeat, but a repeated delete may return not_found.
+  // and conflict if it has no such route. After an error for which client::may_have_taken_effect(),
+  // a change is safe to repeat, but a repeated delete may return not_found.
   Task<Result<client::Peeked>> message(std::string topic, client::MessageId id,
                                        client::MessageLocation location = {});
   // Settles the message, whatever its state.
@@ -262,7 +249,7 @@ class Client {
                                     client::MessageLocation location = {});
   // Makes the message due after `delay`; 0 means now. Returns conflict if it is leased or
   // exhausted, and invalid_argument if retention would delete it first.
-  // With `force`, which needs feature level 13, a lease ends instead, and is not counted.
+  // With `force`, a lease ends instead, and is not counted.
   Task<Result<void>> reschedule(std::string topic, client::MessageId id, Nanos delay,
                                 client::MessageLocation location = {}, bool force = false);
   // Like the call above, with a time by the server's clock. A time in the past means now.
@@ -276,13 +263,13 @@ class Client {
   // some is down, unless the purge is partial or a dry run.
   Task<Result<client::Purged>> purge(std::string topic, client::PurgeOptions options = {});
   // Settles the messages that meet the conditions, which may take up to an hour. It is safe to
-  // repeat, and needs feature level 14. Check that the result is complete().
+  // repeat. Check that the result is complete().
   Task<Result<client::Purged>> discard(std::string topic, client::DiscardOptions options);
   // Makes the cluster move the ready messages of a dead-letter topic, and returns at once. Returns
   // conflict while another redrive of the topic runs.
   Task<Result<client::Redrive>> start_redrive(std::string topic,
                                               client::RedriveOptions options = {});
-  // Counts what that call would move. Needs feature level 13.
+  // Counts what that call would move.
   Task<Result<client::RedrivePreview>> preview_redrive(std::string topic,
                                                        client::RedriveOptions options = {});
   Task<Result<client::Redrive>> redrive(std::string topic, std::uint64_t id);
@@ -314,23 +301,18 @@ class Client {
   Task<Result<client::Answer>> exchange(http::ClientRequest request, Nanos timeout,
                                         std::optional<client::Success> success,
                                         http::ClientResponse* head = nullptr);
-  // Sets the results of `acks` with a request of their own. Returns an error if that request fails
-  // as a whole. REQUIRES: `acks` outlives the task.
-  Task<Result<void>> ack_separately(std::string topic, std::vector<client::AckResult>& acks);
   // Deletes or reschedules one message.
   Task<Result<void>> change_message(http::Method method, std::string target, std::string body);
   Task<Result<void>> settle_one(std::string topic, std::string handle, std::string mode_query);
-  // Settles one handle as a batch. An older server would ignore an unknown mode in a query and ack
-  // the message, but it refuses one in a batch.
+  // Settles one handle as a batch, whose body takes every mode and option.
   Task<Result<void>> settle_as_batch(std::string topic, client::AckMode mode, std::string handle,
                                      client::SettleOptions options);
   // Sends a batch once, and returns the body of the response.
   Task<Result<std::string>> post_batch(std::string topic,
                                        const std::vector<client::BatchRecord>& records,
-                                       std::optional<PartitionId> partition, client::Keys keys,
-                                       bool restore = false);
+                                       std::optional<PartitionId> partition, bool restore = false);
   // Produces one message as a batch. HTTP fields would change the case of header names and cannot
-  // hold every text, and an older server would ignore them and the delay.
+  // hold every text.
   Task<Result<void>> produce_as_batch(std::string topic, std::string payload,
                                       client::ProduceOptions options);
 
@@ -341,8 +323,7 @@ class Client {
   std::string base_;
   std::optional<Error> bad_server_;
   http::Client http_;
-  bool consume_takes_acks_ = true;  // false once the server has refused the POST with 405
-  Nanos retry_at_{0};               // on the monotonic clock
+  Nanos retry_at_{0};  // on the monotonic clock
 };
 
 }  // namespace narad

@@ -39,6 +39,12 @@ http::Response json_answer(int status, std::string body) {
   return http::json_response(status, std::move(body) + "\n");
 }
 
+http::Response record_refusal(std::string_view text) {
+  http::Response response = http::error_response(400, cat("record 1: ", text));
+  response.headers.add(reasons::kHeader, "record=1");
+  return response;
+}
+
 // Runs `use(client, script)` against a server on the same machine.
 template <class Use>
 Task<void> with_server(Env& env, Use use, std::string user, std::string base) {
@@ -223,7 +229,8 @@ TEST(Client, Consume_AsksForBase64AndWaitsLongerThanTheServer) {
     EXPECT_EQ(one.value().size(), 1u);
     EXPECT_EQ(one.value()[0].payload, "\xff");
 
-    script.answer = json_answer(200, "[" + script.answer.body + "," + script.answer.body + "]");
+    script.answer = json_answer(
+        200, cat(R"({"messages":[)", script.answer.body, ',', script.answer.body, "]}"));
     options.max = 5;
     auto two = co_await client.consume("t", options);
     EXPECT_THAT(script.seen[1].target, HasSubstr("&max=5&"));
@@ -266,7 +273,7 @@ TEST(Client, Batches_AreSentAndSettledTogether) {
   });
 }
 
-TEST(Client, Settling_UsesTheModesOfTheContract) {
+TEST(Client, Settling_NamesItsModeInTheQuery) {
   run([](Client& client, Script& script) -> Task<void> {
     auto acked = co_await client.ack("t", "1:2:3");
     EXPECT_TRUE(acked);
@@ -319,7 +326,7 @@ TEST(Client, EmptyTopicName_IsRefusedWithoutARequest) {
   });
 }
 
-TEST(Client, Requests_HaveAContentTypeAndTheHeaderOnlyWhereContract3NeedsThem) {
+TEST(Client, Requests_AreNamedAndThoseThatWriteHaveAContentType) {
   run([](Client& client, Script& script) -> Task<void> {
     (void)co_await client.nack("t", "h", seconds(2));
     (void)co_await client.forget_member("n1");
@@ -334,10 +341,11 @@ TEST(Client, Requests_HaveAContentTypeAndTheHeaderOnlyWhereContract3NeedsThem) {
     }
     EXPECT_THAT(seen,
                 ::testing::ElementsAre(
-                    "/v1/topics/t/ack?receipt_handle=h&extend=0&delay=2000000000ns typed",
-                    "/v1/cluster/members/n1/forget typed", "/v1/topics/t/consume?encoding=base64",
+                    "/v1/topics/t/ack?receipt_handle=h&extend=0&delay=2000000000ns typed named",
+                    "/v1/cluster/members/n1/forget typed named",
+                    "/v1/topics/t/consume?encoding=base64 named",
                     "/v1/topics/t/consume?encoding=base64&max=2 named", "/v1/topics/t named",
-                    "/v1/topics/t/schema"));
+                    "/v1/topics/t/schema named"));
   });
 }
 
@@ -348,14 +356,10 @@ TEST(Client, Refusals_NameTheReasonOrTheRecord) {
     EXPECT_EQ(client::gone_code(acked.error()), client::kAlreadyAcked);
     EXPECT_EQ(client::refused_record(acked.error()), std::nullopt);
 
-    // An older server does not know exact keys, and then gets the binary batch.
-    script.answer =
-        http::error_response(400, R"(record 1: invalid json: unknown field "key_base64")");
+    script.answer = record_refusal("too long");
     const std::vector<client::BatchRecord> records = {{"", "x"}};
-    const auto sent = co_await client.produce_batch("t", records, {}, client::Keys::exact);
+    const auto sent = co_await client.produce_batch("t", records);
     EXPECT_EQ(client::refused_record(sent.error()), 1u);
-    EXPECT_EQ(script.seen.at(1).body, "{\"key_base64\":\"\",\"value_base64\":\"eA==\"}\n");
-    EXPECT_EQ(script.seen.at(2).body, client::encode_batch(records));
   });
 }
 
@@ -393,10 +397,11 @@ TEST(Client, BatchInBinaryOrJson_GivesTheSameMessages) {
     EXPECT_FALSE(co_await client.call(client::kOk, http::Method::get, "/v1/topics"));
     script.answer = json_answer(
         200,
-        R"([{"topic":"t","partition":2,"offset":7,"key":"k","payload":"/wA=","timestamp":1783615560,)"
+        R"({"messages":[)"
+        R"({"topic":"t","partition":2,"offset":7,"key":"k","payload":"/wA=","timestamp":1783615560,)"
         R"("payload_encoding":"base64","receipt_handle":"2:7:17","delivery_count":1},)"
         R"({"topic":"t","partition":0,"offset":8,"payload":"eA==","payload_encoding":"base64",)"
-        R"("timestamp":-1,"receipt_handle":"0:8:18"}])");
+        R"("timestamp":-1,"receipt_handle":"0:8:18"}]})");
     EXPECT_EQ(describe(co_await client.consume("t", {.max = 2})), expected);
   });
 }
@@ -480,12 +485,8 @@ TEST(Client, ProduceWithAttributes_IsABatchOfOneAndReturnsTheId) {
               "0000000001000000070000000000000002000000"
               "7800010001004162");
 
-    script.answer = http::error_response(400, "record 1: too long");
+    script.answer = record_refusal("too long");
     EXPECT_EQ((co_await client.produce("t", "x", options)).error().text(), "http 400: too long");
-    script.answer = http::error_response(400, "the body must begin with NRB1");
-    const auto old = co_await client.produce("t", "x", options);
-    EXPECT_THAT(old.error().text(), HasSubstr("older than release 0.11.0"));
-    EXPECT_TRUE(client::refused_attributes(old.error()));
   });
 }
 
@@ -523,7 +524,7 @@ TEST(Client, ScheduleThatTheBinaryFormatCannotHold_IsSentAsText) {
     EXPECT_EQ(script.seen.at(2).body,
               R"({"value_base64":"eA==","deliver_at":"1970-01-01T00:00:01.500Z"})"
               "\n");
-    script.answer = http::error_response(400, "record 1: line 1: too late");
+    script.answer = record_refusal("line 1: too late");
     const auto refused = co_await client.produce("t", "x", at_a_time);
     EXPECT_EQ(refused.error().text(), "http 400: too late");
   });
@@ -583,10 +584,8 @@ TEST(Client, EveryKindOfConsume_HasTheSameName) {
     (void)co_await client.consume("t", {.max = 2});
     (void)co_await client.ack_and_consume("t", handles);
     EXPECT_EQ(script.seen.size(), 3u);
-    for (const http::Request& r : script.seen) {
-      EXPECT_EQ(r.headers.get("user-agent"), "narad-cpp");
-      EXPECT_EQ(r.headers.get("x-narad-client").value_or("narad-cpp"), "narad-cpp");
-    }
+    for (const http::Request& r : script.seen)
+      EXPECT_EQ(r.headers.get("x-narad-client"), "narad-cpp");
   });
 }
 
@@ -601,7 +600,7 @@ TEST(Client, NameWithAControlCharacter_FailsEveryCall) {
   solo.run([](Env& env) { return consume_with_a_bad_name(env); });
 }
 
-TEST(Client, LeaseOptions_NeverTakeAFormThatAnOlderServerReadsAsAnAck) {
+TEST(Client, LeaseOptions_AreSentAsABatchOfOne) {
   run([](Client& client, Script& script) -> Task<void> {
     script.answer = json_answer(200, R"({"results":[{"handle":"h","status":204}]})");
     script.answer.headers.add("X-Narad-Lease-Expires-At-Ms", "77");
@@ -680,33 +679,6 @@ TEST(Client, AckAndConsume_IsOneRequestAndReportsAcksEvenIfTheConsumeFails) {
     got = co_await client.ack_and_consume("t", too_many);
     EXPECT_THAT(describe(got.messages), HasSubstr("at most 1000"));
     EXPECT_EQ(script.seen.size(), 2u);
-  });
-}
-
-TEST(Client, AckAndConsumeOnAnOlderServer_UsesSeparateCallsFromThenOn) {
-  run([](Client& client, Script& script) -> Task<void> {
-    const std::vector<std::string> one = {"a"}, two = {"a", "b"};
-    script.first = {http::text_response(405, "Method Not Allowed"),
-                    json_answer(410, R"({"error":"gone","code":"lease_lost"})")};
-    auto got = co_await client.ack_and_consume("t", one, {.wait = Nanos(5)});
-    EXPECT_EQ(describe(got.acks), "a=410lease_lost ");
-    EXPECT_TRUE(got.messages);
-    script.first = {json_answer(
-        200, R"({"results":[{"handle":"a","status":204},{"handle":"b","status":503}]})")};
-    got = co_await client.ack_and_consume("t", two, {.wait = Nanos(5)});
-    EXPECT_EQ(describe(got.acks), "a=204 b=503 ");
-    script.first = {http::error_response(403, "no")};
-    got = co_await client.ack_and_consume("t", one);
-    EXPECT_EQ(describe(got.acks), "a=0 ");
-    EXPECT_EQ(describe(got.messages), "http 403: no");
-    std::vector<std::string> seen;
-    for (const http::Request& r : script.seen) {
-      seen.push_back(cat(http::to_string(r.method), ' ', r.target.substr(13)));
-    }
-    EXPECT_THAT(seen, ::testing::ElementsAre(
-                          "POST consume?encoding=base64&wait=5ns", "POST ack?receipt_handle=a",
-                          "GET consume?encoding=base64&wait=5ns", "POST ack:batch",
-                          "GET consume?encoding=base64", "POST ack?receipt_handle=a"));
   });
 }
 

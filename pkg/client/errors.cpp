@@ -5,13 +5,11 @@
 #include "pkg/base/text.h"
 #include "pkg/client/response_json.h"
 #include "pkg/client/types.h"
-#include "pkg/reasons/older_releases.h"
+#include "pkg/reasons/from_text.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad::client {
 namespace {
-
-constexpr std::uint64_t kAttributesFeatureLevel = 10;
 
 Errc code_of(int status) {
   switch (status) {
@@ -99,7 +97,7 @@ Error error_of_response(int status, std::string_view reason_list, std::string_vi
   const ErrorBody said = read_error_body(body);
   const Error error(code_of(status), cat("http ", status, ": ", said.text));
   if (!said.gone.empty()) return error.with_reason({said.gone});
-  return reason_list.empty() ? reasons::from_older_server(error, status, said.text)
+  return reason_list.empty() ? reasons::from_router_response(error, status, said.text)
                              : reasons::decode(error, reason_list);
 }
 
@@ -140,11 +138,6 @@ Error about_single_record(const Error& error) {
   std::string text = error.text();
   text.erase(std::min(text.find(kFirst), text.size()), kFirst.size());
   return {error.code(), std::move(text)};
-}
-
-bool refused_attributes(const Error& error) {
-  return error.number_of(reasons::kFeatureLevel) == kAttributesFeatureLevel ||
-         error.has(reasons::kPredatesAttributes);
 }
 
 }  // namespace narad::client

@@ -1,7 +1,6 @@
 #pragma once
 // The types of the routes that act on a topic as a work queue: backlog, peek, purge, redrive, one
-// message, consumers and keys. The keys need feature level 13, one message and the consumers level
-// 12, and the others but the backlog level 10. Pure.
+// message, consumers and keys. Pure.
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -16,7 +15,7 @@ namespace narad::client {
 struct Backlog {
   std::string topic;
   std::uint64_t messages = 0;
-  // These four are the parts of `messages`. An older server counts the last two as ready.
+  // These four are the parts of `messages`.
   std::uint64_t ready = 0;
   std::uint64_t in_flight = 0;
   std::uint64_t delayed = 0;                 // waiting for the end of a delay or a backoff
@@ -35,12 +34,11 @@ struct Backlog {
   std::uint64_t size_bytes = 0;
   std::optional<std::uint64_t> finished_bytes{};  // the part that settled messages take, if known
   std::string full{};  // the setting whose limit the topic has reached, or empty
-  // Like the other rates, from feature level 13 on. Failures are nacks, rejects and expiries.
+  // Like the other rates. Failures are nacks, rejects and expiries.
   std::optional<double> failed_per_second{};
   std::optional<double> dead_lettered_per_second{};
   // The messages that a child has yet to get from its parent, such as those of a delay child that
-  // are not due. They are no part of `messages`. From feature level 14 on, and not from
-  // backlog_of().
+  // are not due. They are no part of `messages`. Not from backlog_of().
   std::optional<std::uint64_t> in_parent{};
   bool in_parent_complete = true;  // every partition of the parent is counted
 
@@ -141,7 +139,7 @@ struct Consumer {
   std::int64_t last_poll_at_ms = 0;
   std::uint64_t waiting_polls = 0;
   std::uint64_t deliveries = 0;  // since the nodes began to remember it
-  // From feature level 13 on. The rates cover up to a minute, and the nacks include rejects.
+  // The rates cover up to a minute, and the nacks include rejects.
   std::optional<std::uint64_t> in_flight{};
   double acks_per_second = 0, nacks_per_second = 0, expiries_per_second = 0;
 };
@@ -155,7 +153,7 @@ struct ConsumerList {
   std::vector<Consumer> consumers{};
   bool truncated = false;  // there are more than the nodes remember or list
   std::vector<UnavailableNode> unavailable_nodes{};  // their consumers are missing
-  std::uint32_t partitions_unavailable = 0;  // their leases are missing; from feature level 14 on
+  std::uint32_t partitions_unavailable = 0;          // their leases are missing
 
   bool complete() const {
     return !truncated && unavailable_nodes.empty() && partitions_unavailable == 0;
@@ -187,7 +185,7 @@ struct KeyList {
 struct PurgeOptions {
   bool dry_run = false;     // only count the messages
   bool partial = false;     // purge what can be reached instead of failing
-  bool forget_ids = false;  // empty the deduplication window too; needs feature level 13
+  bool forget_ids = false;  // empty the deduplication window too
 };
 
 struct DiscardOptions {
@@ -210,10 +208,9 @@ struct RedriveOptions {
   std::uint64_t count = 0;  // the most messages to move; 0: all
   std::uint64_t rate = 0;   // messages per second; 0: no limit
   // If set, only the messages with these ids are moved. The server refuses an empty list, and more
-  // than kRedriveIdsMax. It needs feature level 12, and an older server refuses it.
+  // than kRedriveIdsMax.
   std::optional<std::vector<MessageId>> ids{};
-  MessageFilter
-      filter{};  // in place of `ids`; needs feature level 13, and an older server refuses it
+  MessageFilter filter{};  // in place of `ids`
 };
 inline constexpr std::size_t kRedriveIdsMax = 1'000;
 

@@ -18,11 +18,11 @@ TEST(ClientMessageId, Text_RoundTripsAndNothingElseParses) {
   }
 }
 
-TEST(ExactBatch, Attributes_BecomeFieldsOfTheLine) {
+TEST(TextBatch, Attributes_BecomeFieldsOfTheLine) {
   BatchRecord record{"", "x", {{"a", "\"\n"}, {"b", "\xff", true}}, std::chrono::seconds(2)};
   record.id.bytes.back() = 1;
-  EXPECT_EQ(encode_exact_batch({record}),
-            R"({"key_base64":"","value_base64":"eA==","id":"00000000-0000-0000-0000-000000000001",)"
+  EXPECT_EQ(encode_text_batch({record}),
+            R"({"value_base64":"eA==","id":"00000000-0000-0000-0000-000000000001",)"
             R"("delay_ms":2000,"headers":{"a":"\"\n","b":{"base64":"/w=="}}})"
             "\n");
 }

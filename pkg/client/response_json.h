@@ -13,7 +13,7 @@ namespace narad::client {
 
 inline constexpr std::size_t kAnswerDepthMax = 1'100;  // a payload may nest 1,000 deep
 
-// Every field is optional, so that the client works with older and newer servers.
+// Every field is optional, so that the client works with the previous release and with later ones.
 inline constexpr json::Dialect kResponse{.skips_null = true,
                                          .int64_only = true,
                                          .code = Errc::data_loss,

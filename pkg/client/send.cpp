@@ -38,12 +38,8 @@ Task<Result<client::Sent>> Client::send(std::string topic, std::vector<client::B
     is_new.push_back(record.id.empty());
     if (is_new.back()) record.id = new_id(env_);
   }
-  Result<std::string> body = co_await post_batch(topic, records, options.partition, options.keys);
-  if (!body && client::refused_attributes(body.error()) && std::ranges::count(is_new, false) == 0) {
-    // The cluster stores no ids, so it has no topic with a window.
-    for (client::BatchRecord& record : records) record.id = {};
-    body = co_await post_batch(topic, records, options.partition, options.keys);
-  } else if (!body && client::may_have_taken_effect(body.error())) {
+  Result<std::string> body = co_await post_batch(topic, records, options.partition);
+  if (!body && client::may_have_taken_effect(body.error())) {
     // A repeat names its deduplication ids, so a topic without a window refuses it.
     for (client::BatchRecord& record : records) {
       if (record.deduplication_id.empty()) record.deduplication_id = record.id.text();
@@ -51,7 +47,7 @@ Task<Result<client::Sent>> Client::send(std::string topic, std::vector<client::B
     for (Nanos pause = kRepeatPauseMin; !body && pause < deadline.left(env_);
          pause = std::min(2 * pause, kRepeatPauseMax)) {
       co_await sleep_for(env_, pause);
-      auto again = co_await post_batch(topic, records, options.partition, options.keys);
+      auto again = co_await post_batch(topic, records, options.partition);
       if (!again && !is_worth_repeating(again.error())) break;
       if (again) body = std::move(again);
     }

@@ -106,8 +106,8 @@ Result<TopicInfo> read_topic(json::Value value) {
 }
 
 // Returns the bytes that were produced. With encoding=base64 the payload is always a base64 string.
-// A server that does not know that parameter sends JSON, a string or base64. A JSON payload then
-// cannot be distinguished from a string, so the JSON text is used unchanged.
+// Without that parameter, the server sends JSON, a string or base64. A JSON payload then cannot be
+// distinguished from a string, so the JSON text is used unchanged.
 Result<std::string> read_payload(json::Value payload, std::string_view encoding) {
   if (encoding == "base64") {
     if (!payload.is(json::Kind::string)) return malformed("payload is not a base64 string");
@@ -215,27 +215,16 @@ std::string encode_batch(const std::vector<BatchRecord>& records) {
   return out;
 }
 
-bool refused_dead_letters(const Error& error) {
-  return error.code() == Errc::invalid_argument &&
-         error.text().find(R"(unknown field "dead_letter")") != std::string::npos;
-}
-
 bool fits_binary_batch(const BatchRecord& record) {
   return record.dead_letters.empty() && !record.deliver_at && record.deduplication_id.empty() &&
          !are_large(record.headers) && record.delay <= std::chrono::milliseconds(UINT32_MAX);
 }
 
-std::string encode_exact_batch(const std::vector<BatchRecord>& records) {
-  return encode_text_batch(records, Keys::exact);
-}
-
-std::string encode_text_batch(const std::vector<BatchRecord>& records, Keys keys) {
+std::string encode_text_batch(const std::vector<BatchRecord>& records) {
   std::string out;
   for (const BatchRecord& r : records) {
     out += '{';
-    if (keys == Keys::exact || !r.key.empty()) {
-      out += cat(R"("key_base64":")", to_base64(as_bytes(r.key)), R"(",)");
-    }
+    if (!r.key.empty()) out += cat(R"("key_base64":")", to_base64(as_bytes(r.key)), R"(",)");
     out += cat(R"("value_base64":")", to_base64(as_bytes(r.value)), '"');
     if (!r.id.empty()) out += cat(R"(,"id":")", r.id.text(), '"');
     if (r.delay != r.delay.zero()) out += cat(R"(,"delay_ms":)", delay_ms_of(r));
@@ -443,7 +432,7 @@ Result<std::vector<Received>> decode_received_list(std::string text) {
   NARAD_TRY(auto document, parse_response(std::move(text)));
   const json::Value root = document.root();
   const std::optional<json::Value> list =
-      root.is(json::Kind::object) ? root.find("messages") : root;
+      root.is(json::Kind::object) ? root.find("messages") : std::nullopt;
   if (!list || !list->is(json::Kind::array)) return malformed("expected an array of messages");
   std::vector<Received> messages;
   messages.reserve(list->size());

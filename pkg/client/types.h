@@ -173,12 +173,10 @@ struct NewTopic {
   std::optional<std::int64_t> local_retention_ms{};
   double redelivery_backoff_multiplier = 0;  // 1 to 100, with at most two decimals
   std::int64_t redelivery_backoff_max_ms = 0;
-  // These four need feature level 12.
   bool paused = false;
   std::int64_t deduplication_window_ms = 0;
   std::string deduplication_scope{};  // "key" or "topic"
   bool ordered = false;
-  // The rest needs feature level 13.
   std::optional<KeepAcked> keep_acked{};
   std::int64_t max_backlog_messages = 0;
   std::int64_t max_size_bytes = 0;
@@ -210,11 +208,11 @@ struct TopicChange {
   // a maximum of 0 stands for 12 hours.
   std::optional<double> redelivery_backoff_multiplier{};
   std::optional<std::int64_t> redelivery_backoff_max_ms{};
-  std::optional<bool> paused{};  // unchanged if not set; needs feature level 12
+  std::optional<bool> paused{};  // unchanged if not set
   // Only for a topic that has a window.
   std::int64_t deduplication_window_ms = 0;
   std::string deduplication_scope{};
-  // The rest is unchanged if it is not set, and needs feature level 13. A limit of 0 is none.
+  // The rest is unchanged if it is not set. A limit of 0 is none.
   std::optional<KeepAcked> keep_acked{};
   std::optional<std::int64_t> max_backlog_messages{};
   std::optional<std::int64_t> max_size_bytes{};
@@ -233,9 +231,9 @@ struct Received {
   std::string payload;  // byte for byte what was produced
   std::int64_t timestamp_s = 0;
   std::string receipt_handle;  // empty on replay
-  // 1 on the first delivery. 0 on replay, and if the server does not count deliveries.
+  // 1 on the first delivery. 0 on replay.
   std::uint32_t delivery_count = 0;
-  MessageId id{};  // empty if the server is older than 0.11.0
+  MessageId id{};
   std::vector<Header> headers{};
   std::optional<DeadLetter> dead_letter{};
   // When the lease ends at the earliest, in Unix time by the server's clock. 0 if it is unknown.
@@ -243,34 +241,26 @@ struct Received {
   std::string deduplication_id{};  // empty unless the topic has a window
 };
 
-// How a batch treats the keys of its records.
-enum class Keys : std::uint8_t {
-  generate_missing,  // keys are UTF-8; the server may generate a key for a record without one
-  exact,             // keys are any bytes, and a record without one is stored without one
-};
-
 struct BatchRecord {
-  std::string key;  // see Keys
+  std::string key;  // any bytes; empty: the message has no key
   std::string value{};
-  // These three need feature level 10.
   std::vector<Header> headers{};
   std::chrono::nanoseconds delay{0};  // until it may be delivered; at most kDelayMax
   MessageId id{};                     // empty: the server makes one
   // Instead of `delay`: when it may be delivered, by the server's clock. A time in the past means
-  // now. A server that does not know the field refuses the batch.
+  // now.
   std::optional<UnixMillis> deliver_at{};
   // Only for a topic with a deduplication window. Empty: the text of the id serves.
   std::string deduplication_id{};
   // For a dead letter that is restored: where it came from, the latest last. A redrive returns it
-  // there only if this user may produce to that topic. See also refused_dead_letters().
+  // there only if this user may produce to that topic.
   std::vector<DeadLetter> dead_letters{};
 
   bool has_attributes() const {
     return !headers.empty() || delay != delay.zero() || !id.empty() || deliver_at;
   }
 };
-// Whether a server before release 0.14.0 has refused a batch because of `dead_letters`.
-bool refused_dead_letters(const Error& error);
+
 inline constexpr std::size_t kBatchRecordsMax = 10'000;
 inline constexpr std::size_t kBatchBytesMax = std::size_t{16} << 20;
 inline constexpr std::size_t kMessageBytesMax = std::size_t{1} << 20;
@@ -313,10 +303,8 @@ struct MemberInfo {
 // REQUIRES: every record fits_binary_batch().
 // REQUIRES, for all batch encoders: the headers and delays are within their limits.
 std::string encode_batch(const std::vector<BatchRecord>& records);
-// NDJSON with keys and values in base64, which preserves binary and absent keys.
-std::string encode_exact_batch(const std::vector<BatchRecord>& records);
-// The same NDJSON, but with Keys::generate_missing the server may generate the absent keys.
-std::string encode_text_batch(const std::vector<BatchRecord>& records, Keys keys);
+// NDJSON with keys and values in base64.
+std::string encode_text_batch(const std::vector<BatchRecord>& records);
 // The binary formats have no `deliver_at` or `deduplication_id`, and their delay is a u32 of
 // milliseconds (49 days).
 bool fits_binary_batch(const BatchRecord& record);
@@ -331,12 +319,12 @@ Result<TopicPage> decode_topic_page(std::string text);
 Result<std::vector<ChildInfo>> decode_children(std::string text);
 Result<std::vector<SchemaVersion>> decode_schema_history(std::string text);
 // Returns the count in the response to a batch. If `ids` is not null, it receives the messages'
-// ids, or none if the cluster gives none. If `duplicates` is not null either, it receives the
+// ids. If `duplicates` is not null either, it receives the
 // indices of those that were stored before.
 Result<std::uint64_t> decode_accepted(std::string text, std::vector<MessageId>* ids,
                                       std::vector<std::size_t>* duplicates = nullptr);
 Result<Received> decode_received(std::string text);
-// Accepts an array of messages, or an object that holds the array in `messages`.
+// Decodes an object that has the array `messages`.
 Result<std::vector<Received>> decode_received_list(std::string text);
 Result<std::vector<AckResult>> decode_ack_results(std::string text);
 Result<std::vector<MemberInfo>> decode_members(std::string text);
@@ -363,8 +351,5 @@ std::string_view gone_code(const Error& error);
 // Returns the record for which Client::produce_batch() was refused, counted from 1. Returns nullopt
 // if the error is not about one record.
 std::optional<std::size_t> refused_record(const Error& error);
-// Returns whether a produce was refused because the cluster does not store ids, headers and delays
-// yet. Nothing was stored then.
-bool refused_attributes(const Error& error);
 
 }  // namespace narad::client

@@ -73,7 +73,8 @@ TEST(Message, MalformedAnswers_AreDataLossAndSayWhy) {
     ASSERT_FALSE(m) << text;
     EXPECT_EQ(m.error().code(), Errc::data_loss) << text;
   }
-  EXPECT_EQ(decode_received_list("{}").error().code(), Errc::data_loss);
+  for (const char* text : {"{}", "[]"})
+    EXPECT_EQ(decode_received_list(text).error().code(), Errc::data_loss) << text;
 }
 
 TEST(Topic, Replication_IsWrittenAndRead) {
@@ -140,15 +141,12 @@ TEST(Fanout, ChildrenAndCopies_AreDecoded) {
   EXPECT_EQ(copies.at(1).owner_node, "n2");
 }
 
-TEST(Message, BothListShapes_GiveBinaryKeysAndDeliveryCounts) {
-  const std::string list =
-      R"([{"key":"/wA=","key_encoding":"base64","payload":1,"delivery_count":2}])";
-  for (const std::string& text : {list, R"({"messages":)" + list + "}"}) {
-    const auto messages = decode_received_list(text);
-    ASSERT_TRUE(messages && messages.value().size() == 1) << text;
-    EXPECT_EQ(messages.value()[0].key, std::string("\xff\0", 2));
-    EXPECT_EQ(messages.value()[0].delivery_count, 2u);
-  }
+TEST(Message, List_GivesBinaryKeysAndDeliveryCounts) {
+  const auto messages = decode_received_list(
+      R"({"messages":[{"key":"/wA=","key_encoding":"base64","payload":1,"delivery_count":2}]})");
+  ASSERT_TRUE(messages && messages.value().size() == 1);
+  EXPECT_EQ(messages.value()[0].key, std::string("\xff\0", 2));
+  EXPECT_EQ(messages.value()[0].delivery_count, 2u);
 }
 
 TEST(Topic, RetrySettingsSchemasAndUnavailablePartitions_AreEncodedAndDecoded) {
