@@ -20,13 +20,8 @@ std::string code(std::string_view text) { return cat("`", text, "`"); }
 std::string settings_reference() {
   std::string out;
   std::string section;
-  std::vector<std::string> ignored;
   std::vector<std::string> for_tests;
   for (const SettingInfo& setting : describe_settings()) {
-    if (is_ignored_setting(setting.path)) {
-      ignored.push_back(code(setting.path));
-      continue;
-    }
     if (setting.path.starts_with("timing.")) {
       for_tests.push_back(code(setting.path));
       continue;
@@ -45,10 +40,7 @@ std::string settings_reference() {
       out,
       "\n## timing\n\nThese settings are for tests. The node refuses them unless it runs with "
       "`--dev` or `NARAD_TESTING=1`, and `man narad.json` describes them:\n",
-      joined(for_tests), ".\n",
-      "\n## Ignored settings\n\nThese settings and their variables are accepted for "
-      "compatibility and ignored, with a warning:\n",
-      joined(ignored), ".\n");
+      joined(for_tests), ".\n");
 }
 
 std::string_view name_of(metrics::Type type) {

@@ -24,7 +24,7 @@ CommandSpec make_root() {
           "leases each message to one consumer at a time, and delivers it again "
           "unless the consumer acknowledges (acks) it.\n\n"
           "To try it, start a local broker and use it from a second terminal:\n\n"
-          "  narad server start --dev --defaults latest\n"
+          "  narad server start --dev\n"
           "  narad topic add orders\n"
           "  narad pub orders hello\n"
           "  narad sub orders\n\n"

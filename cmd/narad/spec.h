@@ -54,6 +54,8 @@ struct CommandSpec {
   // spaces is preformatted and is never wrapped.
   std::string_view details = {};
   std::vector<FlagSpec> flags = {};
+  // Flags that are accepted because scripts give them, and that no help or completion shows.
+  std::vector<FlagSpec> retired_flags = {};
   std::vector<CommandSpec> children = {};
   bool connects = false;  // also accepts connection_flags()
   ExitCodeStyle exit_style = ExitCodeStyle::classic;

@@ -12,7 +12,6 @@
 #include "cmd/narad/parsing/parser.h"
 #include "internal/core/config/config.h"
 #include "internal/core/config/meanings.h"
-#include "pkg/base/words.h"
 
 namespace narad::cli {
 namespace {
@@ -67,21 +66,13 @@ std::string roff_flags(const std::vector<FlagSpec>& flags) {
 
 std::string roff_settings() {
   std::string out;
-  std::vector<std::string> ignored;
   for (const SettingInfo& setting : describe_settings()) {
-    if (is_ignored_setting(setting.path)) {
-      ignored.push_back(roff(setting.path));
-      continue;
-    }
     out += cat(".TP\n.B ", roff(setting.path), "\n");
     if (!setting.env.empty()) out += cat(roff(setting.env), "; ");
     out += cat("default ", setting.default_value.empty() ? "empty" : roff(setting.default_value),
                "\n.br\n", roff(setting.meaning), "\n");
   }
-  return cat(out,
-             ".PP\nThese settings and their variables are accepted for compatibility and ignored, "
-             "with a warning:\n",
-             joined(ignored), ".\n");
+  return out;
 }
 
 // Returns a name such as "narad-topic-add".

@@ -36,6 +36,7 @@ const FlagSpec* find_flag(const std::vector<FlagSpec>& flags, std::string_view n
 std::vector<const FlagSpec*> flags_of(const CommandSpec& command) {
   std::vector<const FlagSpec*> all;
   for (const FlagSpec& f : command.flags) all.push_back(&f);
+  for (const FlagSpec& f : command.retired_flags) all.push_back(&f);
   for (const FlagSpec& f : connection_flags()) {
     bool shadowed = find_flag(command.flags, f.name) != nullptr;
     if (!shadowed && (command.connects || command.run == nullptr)) all.push_back(&f);
@@ -298,6 +299,7 @@ Parsed parse(const std::vector<std::string>& words) {
 
 const FlagSpec& Arguments::spec(std::string_view name) const {
   const FlagSpec* found = find_flag(command().flags, name);
+  if (found == nullptr) found = find_flag(command().retired_flags, name);
   if (found == nullptr) found = find_flag(connection_flags(), name);
   NARAD_ASSERT(found != nullptr, name);
   return *found;

@@ -73,14 +73,8 @@ std::vector<std::string> start_up_problems(const Config& config, const Certifica
 // Returns what is allowed, but probably not meant.
 std::vector<std::string> warnings_of(const Config& config) {
   constexpr std::size_t kSecretBytesMin = 16;
-  std::vector<std::string> warnings;
+  std::vector<std::string> warnings = config.warnings;
   const Config::Http& http = config.http;
-  for (const Nanos time : {http.read_timeout, http.write_timeout, http.idle_timeout,
-                           http.shutdown_grace, http.max_consume_wait}) {
-    if (time <= Nanos(0) || time >= std::chrono::milliseconds(1)) continue;
-    warnings.push_back(cat("a duration in the http section is only ", format_duration(time),
-                           ": a plain number means nanoseconds, so write a unit, as in \"20s\""));
-  }
   for (const std::string& setting : config.ignored)
     warnings.push_back(cat(setting, " has no effect"));
   if (!config.cluster.secret.empty() && config.cluster.secret.size() < kSecretBytesMin) {

@@ -42,7 +42,7 @@ Result<Config> SettingSources::load(std::vector<SettingValue>* values) const {
 
 bool is_only_for_joining(std::string_view setting) {
   return setting.starts_with("cluster.peers") || setting == "cluster.initial_members" ||
-         setting == "cluster.advertise_addr";
+         setting == "cluster.advertise_addr" || setting == "cluster.upgrade_without";
 }
 
 std::vector<std::string> changes_that_need_a_restart(const Config& running, const Config& fresh) {

@@ -8,7 +8,7 @@
 #include "cmd/narad/setup/cluster_directory.h"
 #include "cmd/narad/setup/commands.h"
 #include "cmd/narad/setup/generated_files.h"
-#include "internal/core/config/defaults.h"
+#include "internal/core/config/retired_settings.h"
 #include "internal/operations/findings/alert_watch.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
@@ -42,8 +42,9 @@ struct InitRun {
   std::vector<NodeDescription> given_nodes;
   ClusterState state;
   UnixMillis now{0};
-  UnixMillis expires{0};  // of the new certificates
-  std::string current;    // the path under which the newest run is found
+  UnixMillis expires{0};              // of the new certificates
+  std::string current;                // the path under which the newest run is found
+  std::vector<std::string> warnings;  // about the settings
 };
 
 Result<InitRun> read_init_arguments(const Arguments& args) {
@@ -248,7 +249,13 @@ Result<void> carry_out_init(InitRun& run, const Arguments& args) {
   NARAD_TRY(set_proxy(run.state.description, args.text("proxy"), args.list("trusted-proxy")));
   NARAD_TRY(apply_settings(run.state.description, args));
   NARAD_TRY(check_description(run.state.description));
-  NARAD_TRY(check_settings(run.state.description));
+  NARAD_TRY(run.warnings, check_settings(run.state.description));
+  // A new cluster is never rolled back to a release that has these settings.
+  if (first) {
+    std::erase_if(run.state.description.settings, [](const auto& setting) {
+      return find_retired_setting(setting.first) != nullptr;
+    });
+  }
   NARAD_TRY(std::vector<NewFile> files, files_of_run(run));
   NARAD_TRY(write_run(run.directory, run.state, first, std::move(files)));
   NARAD_TRY(run.current, link_current(run.out, run.update));
@@ -280,11 +287,7 @@ int cluster_init(const Arguments& args, Terminal& terminal) {
   }
   if (const std::string warning = zone_warning(run.state.description); !warning.empty())
     complain(terminal, cat("warning: ", warning));
-  if (auto settings = run.state.description.settings;
-      run.mode == InitMode::create && !selects_job_defaults(settings["defaults"])) {
-    complain(terminal, cat("notice: without --defaults latest, ",
-                           missing_defaults(settings["http.contract"] == "3")));
-  }
+  for (const std::string& warning : run.warnings) complain(terminal, cat("warning: ", warning));
   if (args.given("proxy") && run.state.description.trusted_proxies.empty()) {
     complain(terminal,
              "notice: the nodes will see the proxy's address instead of each client's, because its "
@@ -305,7 +308,7 @@ CommandSpec cluster_init_command() {
               "each node, which narad config install puts in place. It also writes contexts for "
               "the CLI, and configurations for HAProxy and Prometheus. New topics of the cluster "
               "get three copies.\n\n"
-              "  narad cluster init --out prod --defaults latest \\\n"
+              "  narad cluster init --out prod \\\n"
               "    --node n1=10.0.0.1 --node n2=10.0.0.2 --node n3=10.0.0.3\n\n"
               "HOST is the name or the IP address at which clients and other nodes reach the node. "
               "Write HOST:PORT, or [IPV6]:PORT, for another port than 7942. These options may "
@@ -316,7 +319,7 @@ CommandSpec cluster_init_command() {
               "- name=HOST: a further name or address for its certificate. It can be repeated.\n\n"
               "No file is ever replaced. To change the cluster, run the command again with the "
               "same --out, and with --add, --remove, --renew, --rotate-secret, --finish-rotation, "
-              "--sqs, --defaults, --set or --unset. Each such run writes a complete set of files "
+              "--sqs, --set or --unset. Each such run writes a complete set of files "
               "to a new subdirectory: update-1, update-2 and so on. The link named current points "
               "to the newest set. A later run keeps the passwords and contexts that you have "
               "saved. The CA's key is in no bundle.",
@@ -332,9 +335,6 @@ CommandSpec cluster_init_command() {
                     {"sqs", 0, boolean, "false", "",
                      "serve SQS on every node, and on the port after that of the proxy; later runs "
                      "keep this until --sqs=false"},
-                    {"defaults", 0, text, "", "RELEASE",
-                     "use the defaults of this release; latest is written as its number, and later "
-                     "runs keep it"},
                     {"set", 0, list, "", "KEY=VALUE",
                      "give every node this setting; later runs keep it"},
                     {"unset", 0, list, "", "KEY", "remove a setting of an earlier --set"},
@@ -349,6 +349,7 @@ CommandSpec cluster_init_command() {
                      "write bundles with a new cluster secret, which also accept the current one"},
                     {"finish-rotation", 0, boolean, "false", "",
                      "write bundles that no longer accept the previous secret"}},
+          .retired_flags = {{"defaults", 0, text}},
           .exit_style = ExitCodeStyle::operators,
           .run = setup::cluster_init};
 }

@@ -161,6 +161,7 @@ Result<void> merge_with_own(Installation& in, const std::string& own) {
 // Decides what becomes of the node's narad.json. One without peers is taken for the package's.
 Result<void> examine_config(Installation& in, bool replace) {
   NARAD_TRY(const std::string text, read_if_present(in.config_path()));
+  in.config_text = with_rollback_settings(std::move(in.config_text), text);
   in.keeps_config = text == in.config_with(in.directory());
   if (text.empty() || in.keeps_config) return ok();
   if (!replace) {

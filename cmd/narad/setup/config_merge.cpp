@@ -3,6 +3,7 @@
 #include <map>
 
 #include "internal/core/config/names.h"
+#include "internal/core/config/retired_settings.h"
 #include "pkg/base/text.h"
 #include "pkg/json/relaxed.h"
 #include "pkg/json/text.h"
@@ -69,6 +70,21 @@ Result<MergedConfig> merge_config(std::string_view own, const std::optional<std:
   out.text.insert(mine.begin, added);
   if (own == former) out.text = offered;
   return out;
+}
+
+std::string with_rollback_settings(std::string offered, std::string_view own) {
+  Result<WrittenConfig> mine = read_written(own), wanted = read_written(offered);
+  if (!mine || !wanted) return offered;
+  std::string added;
+  for (const RetiredSetting& setting : retired_settings()) {
+    const std::string key(setting.path);
+    const std::string& value = mine.value().settings[key].value;
+    if (setting.check == nullptr || value == "null" || wanted.value().settings.contains(key))
+      continue;
+    const std::string bare = value.starts_with('"') ? value.substr(1, value.size() - 2) : value;
+    if (setting.check(bare)) added += cat("\n  ", json::quote(key), ": ", value, ',');
+  }
+  return offered.insert(wanted.value().begin, added);
 }
 
 }  // namespace narad::cli::setup

@@ -21,4 +21,9 @@ struct MergedConfig {
 Result<MergedConfig> merge_config(std::string_view own, const std::optional<std::string>& former,
                                   std::string_view offered);
 
+// Returns `offered`, with the values of `defaults` and `http.contract` from `own` if it has none. A
+// node that is rolled back to 0.15.0 opens its API without them. A value that this release refuses
+// is left out. If a text is not a JSON object, `offered` is returned unchanged.
+std::string with_rollback_settings(std::string offered, std::string_view own);
+
 }  // namespace narad::cli::setup

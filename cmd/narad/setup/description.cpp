@@ -8,6 +8,7 @@
 #include "cmd/narad/common/view_parts.h"
 #include "internal/core/config/config.h"
 #include "internal/core/config/names.h"
+#include "internal/core/config/retired_settings.h"
 #include "pkg/base/ip_address.h"
 #include "pkg/base/text.h"
 #include "pkg/json/relaxed.h"
@@ -238,9 +239,10 @@ Result<void> set_proxy(Description& cluster, std::string_view address,
 Result<void> set_setting(Description& cluster, std::string_view assignment) {
   const std::size_t equals = assignment.find('=');
   if (equals == assignment.npos || !is_utf8(assignment))
-    return bad_input("write KEY=VALUE, such as http.contract=3");
+    return bad_input("write KEY=VALUE, such as log.level=debug");
   const std::string key = lower_case(assignment.substr(0, equals));
-  if (std::ranges::count(describe_settings(), key, &SettingInfo::path) == 0)
+  if (std::ranges::count(describe_settings(), key, &SettingInfo::path) == 0 &&
+      find_retired_setting(key) == nullptr)
     return bad_input(cat("there is no setting ", json::quote(key), "; man narad.json lists them"));
   if (std::ranges::any_of(kGeneratedKeys,
                           [&](std::string_view start) { return key.starts_with(start); }))
@@ -254,7 +256,9 @@ Result<void> set_setting(Description& cluster, std::string_view assignment) {
 }
 
 Result<void> unset_setting(Description& cluster, const std::string& key) {
-  if (cluster.settings.erase(lower_case(key)) > 0) return ok();
+  // A new description does not store the retired settings that it was given.
+  if (cluster.settings.erase(lower_case(key)) > 0 || find_retired_setting(key) != nullptr)
+    return ok();
   return bad_input(cat("--unset ", key, ": the cluster's description has no such setting"));
 }
 

@@ -4,7 +4,7 @@
 #include <ranges>
 
 #include "internal/core/config/config.h"
-#include "internal/core/config/defaults.h"
+#include "internal/core/config/retired_settings.h"
 #include "pkg/base/ip_address.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -64,15 +64,16 @@ std::string json_value(const SettingInfo& setting, const std::string& value) {
   return is_number && number ? cat(*number) : json_string(value);
 }
 
+std::string json_value(const RetiredSetting& setting, const std::string& value) {
+  using enum RetiredSetting::Type;
+  if (setting.type == boolean && (value == "true" || value == "false")) return value;
+  const auto parsed = parse_number<std::int64_t>(value);
+  return setting.type == number && parsed ? cat(*parsed) : json_string(value);
+}
+
 std::string defaults_of(const Description& cluster) {
   const auto given = cluster.settings.find("defaults");
   return given == cluster.settings.end() ? "" : given->second;
-}
-
-bool serves_contract_3(const Description& cluster) {
-  const auto given = cluster.settings.find("http.contract");
-  return given == cluster.settings.end() ? selects_job_defaults(defaults_of(cluster))
-                                         : given->second == "3";
 }
 
 // Returns the description's settings, with those that a new cluster gets unless it names them.
@@ -81,10 +82,10 @@ std::map<std::string, std::string> settings_of(const Description& cluster) {
   settings.insert({{"topic.default_replication_factor", "3"},
                    {"storage.data_dir", std::string(kDataDirectory)},
                    {"audit.file", cat(kLogDirectory, "/audit.log")},
+                   // The proxy does not pass /metrics on.
+                   {"http.metrics_unauthenticated", "true"},
                    {"log.level", "info"},
                    {"log.format", "text"}});
-  // Prometheus needs no login under either contract, and the proxy does not pass /metrics on.
-  if (serves_contract_3(cluster)) settings.emplace("http.metrics_unauthenticated", "true");
   return settings;
 }
 
@@ -92,12 +93,15 @@ std::map<std::string, std::string> settings_of(const Description& cluster) {
 std::string setting_lines(const Description& cluster, std::string_view section) {
   const std::map<std::string, std::string> settings = settings_of(cluster);
   std::string text;
-  for (const SettingInfo& setting : describe_settings()) {
-    const auto given = settings.find(setting.path);
-    if (given == settings.end() || !setting.path.starts_with(cat(section, '.'))) continue;
+  const auto add = [&](const auto& setting) {
+    const auto given = settings.find(std::string(setting.path));
+    if (given == settings.end() || !setting.path.starts_with(cat(section, '.'))) return;
     text += cat("    ", json_string(setting.path.substr(section.size() + 1)), ": ",
                 json_value(setting, given->second), ",\n");
-  }
+  };
+  for (const SettingInfo& setting : describe_settings()) add(setting);
+  // A node that is rolled back to 0.15.0 needs some of these.
+  for (const RetiredSetting& setting : retired_settings()) add(setting);
   return text;
 }
 
@@ -311,7 +315,7 @@ std::string prometheus_config(const Description& cluster) {
   std::map<std::string, std::string> settings = settings_of(cluster);
   const std::string& own_listener = settings["http.metrics_addr"];
   const auto port = parse_number<std::uint16_t>(own_listener.substr(own_listener.rfind(':') + 1));
-  const bool login = !port && serves_contract_3(cluster) && settings["http.metrics_unauthenticated"] != "true";
+  const bool login = !port && settings["http.metrics_unauthenticated"] != "true";
   std::string text = cat(
 R"(# Scrapes a Narad cluster. Keep narad-ca.pem and narad-alerts.yml beside this file.
 # Alerts reach nobody unless an Alertmanager runs at this address, and has a receiver.
@@ -341,15 +345,17 @@ scrape_configs:
 }
 // clang-format on
 
-Result<void> check_settings(const Description& cluster) {
+Result<std::vector<std::string>> check_settings(const Description& cluster) {
+  std::vector<std::string> warnings;
   ConfigInput input;
   input.file_name = "the generated narad.json";
   input.read_file = [](const std::string& path) { return Result<std::string>(cat(path, path)); };
   for (const NodeDescription& node : cluster.nodes) {
     input.file_text = node_config(cluster, node);
-    NARAD_TRY(load_config(input));
+    NARAD_TRY(Config config, load_config(input));
+    warnings = std::move(config.warnings);
   }
-  return ok();
+  return warnings;
 }
 
 std::string with_paths(std::string_view config, const std::vector<PathChange>& changes) {

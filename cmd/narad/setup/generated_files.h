@@ -23,8 +23,8 @@ std::vector<std::string> node_hosts(const NodeDescription& node);
 std::vector<std::string> proxy_hosts(const Description& cluster);
 
 std::string node_config(const Description& cluster, const NodeDescription& node);
-// Fails if a node would refuse its configuration.
-Result<void> check_settings(const Description& cluster);
+// Fails if a node would refuse its configuration. Otherwise returns the warnings about it.
+Result<std::vector<std::string>> check_settings(const Description& cluster);
 // These two name their other files by relative paths, so their directories can be copied.
 std::string haproxy_config(const Description& cluster);
 std::string prometheus_config(const Description& cluster);
