@@ -128,7 +128,7 @@ CommandSpec backup_command() {
       .details =
           "After exit status 0, the file has every message that was confirmed before the start and "
           "is still unsettled. A job that moves between topics during the backup is in the file "
-          "too, perhaps twice. The command needs an admin, and feature level 14.\n\n"
+          "too, perhaps twice. The command needs an admin.\n\n"
           "FILE must not exist. It gets its name only when it is complete and has been read back, "
           "and only its owner can read it. With - as FILE, the backup goes to standard output and "
           "the summary to standard error. In that case, check the exit status, for example with "

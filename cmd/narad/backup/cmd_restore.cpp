@@ -276,8 +276,8 @@ CommandSpec restore_command() {
       .summary = "Create the topics and users of a backup, and send its messages",
       .details =
           "FILE comes from narad cluster backup. The cluster may be another one, of any size. Jobs "
-          "that have finished since the backup run again. The command needs an admin, and feature "
-          "level 14. Only the root user can restore admins.\n\n"
+          "that have finished since the backup run again. The command needs an admin. "
+          "Only the root user can restore admins.\n\n"
           "The command verifies the whole file and shows its plan. If standard input and output "
           "are terminals, it then asks for confirmation. It creates the missing users and topics, "
           "and resumes the new topics once they have all their messages. It changes no existing "

@@ -251,9 +251,7 @@ Result<std::string> member_status_table(std::string body) {
       row.push_back(cat(status->objects("moves").value_or(std::vector<Fields>()).size()));
       for (const std::string& link : f.texts("broken_links")) notes += cat(link, "\n");
     } else {
-      const std::string error = f.text("status_error");
-      notes += cat(f.text("id"), " did not report its status: ",
-                   error.empty() ? "the server's release does not offer it" : error, "\n");
+      notes += cat(f.text("id"), " did not report its status: ", f.text("status_error"), "\n");
     }
     row.resize(columns.size(), "-");
   }
@@ -313,7 +311,7 @@ Result<VerdictBody> read_verdict(std::string body) {
   const Error unreadable = invalid_response("check result");
   NARAD_TRY(VerdictBody v, read_response<VerdictBody>(std::move(body), unreadable));
   if (v.node.empty()) return unreadable;
-  if (v.waiting_for) std::ranges::copy(*v.waiting_for, std::back_inserter(v.drain.reasons));
+  std::ranges::copy(v.waiting_for, std::back_inserter(v.drain.reasons));
   return v;
 }
 

@@ -19,7 +19,7 @@ constexpr const char* kMembers = R"({"members":[
   "outbound_moves":3,"role":"voter","drain":{"leaving":false,"partitions":4,"unused":1,"inbound":2,
    "reasons":[{"rule":"owns_partitions","detail":"owns 4 partitions, 3 on the way","hopeless":false},
               {"rule":"ingress_backlog","detail":"its ingress WAL holds 7 messages","hopeless":false}]},
-  "decommission_blocked":["owns_partitions","ingress_backlog"]},
+  "decommission_blocked":[{"code":"dispatch_backlog","message":"records wait"}]},
  {"id":"n4","addr":"10.0.0.4:7942","status":"alive","draining":true,"owned_partitions":0,
   "outbound_moves":0,"role":"non-voter","drain":{"leaving":true,"partitions":0,"unused":0,
    "inbound":0,"reasons":[]},"decommission_blocked":[]}],"leader":"n1"})";
@@ -433,7 +433,7 @@ TEST(ReplicatedPartitions, AreListedByTheStopCheckAndTheDryRun) {
   EXPECT_EQ(verdict_page(read_verdict(body).value()), "n1 cannot be decommissioned\n" + lines);
 }
 
-TEST(VerdictView, ReasonsThatContract3ListsApart_AreRead) {
+TEST(VerdictView, ReasonsThatOnlyDelayTheDrain_AreRead) {
   const auto verdict = read_verdict(
       R"({"node":"n1","reasons":[],"waiting_for":[{"rule":"is_leader","detail":"it leads"}]})");
   ASSERT_TRUE(verdict);

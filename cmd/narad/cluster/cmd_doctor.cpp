@@ -1,4 +1,4 @@
-// `narad cluster doctor`: collects the state of a cluster, and prints what doctor.h finds in it.
+// `narad cluster doctor`: fetches the findings of a cluster, and prints them.
 #include <algorithm>
 
 #include "cmd/narad/cluster/commands.h"
@@ -6,62 +6,14 @@
 #include "cmd/narad/cluster/proxy_certificate.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/operator.h"
-#include "internal/core/config/defaults.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
-#include "pkg/json/decode.h"
-#include "pkg/json/fields.h"
 
 namespace narad::cli {
 namespace {
 
-// The layout lists every partition.
+// A finding may name every partition.
 constexpr std::uint64_t kDoctorResponseBytesMax = std::uint64_t{1} << 30;
-
-Task<Result<doctor::Facts>> collect_facts(Session& s) {
-  constexpr http::Method kGet = http::Method::get;
-  doctor::Facts facts{s.env.clock.wall_millis().value() / 1000};
-  NARAD_CO_TRY(auto members,
-               co_await s.client.call(client::kOk, kGet, "/v1/cluster/members?detail=1"));
-  NARAD_CO_TRY(doctor::read_member_facts(std::move(members.body), facts));
-  NARAD_CO_TRY(auto disks, co_await s.client.call(client::kOk, kGet, "/v1/cluster/disks"));
-  NARAD_CO_TRY(doctor::read_disk_facts(std::move(disks.body), facts));
-  // A stale layout is available without a leader.
-  NARAD_CO_TRY(auto answer,
-               co_await s.client.call(client::kOk, kGet, "/v1/cluster/layout?stale=true"));
-  auto layout = plans::decode<plans::Layout>(std::move(answer.body));
-  if (!layout) {
-    co_return Error(Errc::data_loss,
-                    cat("cannot read the server's response: ", layout.error().text()));
-  }
-  facts.topics = std::move(layout.value().topics);
-  co_return facts;
-}
-
-Task<Result<std::vector<doctor::Finding>>> fetch_findings(Session& s) {
-  auto answer = co_await s.client.call(client::kOk, http::Method::get, "/v1/cluster/findings");
-  if (answer) co_return doctor::read_findings(std::move(answer.value().body));
-  if (answer.error().code() != Errc::not_found) co_return answer.error();
-  NARAD_CO_TRY(const doctor::Facts facts, co_await collect_facts(s));
-  co_return findings::diagnose(facts);
-}
-
-// It is no finding, because scripts rely on those and on the exit status.
-Task<void> note_missing_defaults(Session& s) {
-  auto answer = co_await s.client.call(client::kOk, http::Method::get, "/v1/whoami");
-  if (!answer) co_return;
-  const auto document = json::parse_body(std::move(answer.value().body));
-  if (!document) co_return;
-  json::Fields fields(document.value().root());
-  if (!fields.has("defaults")) co_return;  // a node before 0.14.0
-  std::string defaults;
-  std::int64_t contract = 0;
-  fields.field("defaults", defaults).field("contract", contract);
-  if (selects_job_defaults(defaults)) co_return;
-  complain(s.terminal,
-           cat("notice: without the setting defaults=", kLatestDefaults, ", ",
-               missing_defaults(contract == 3), "; the upgrade guide says how to adopt it"));
-}
 
 Task<Result<int>> examine_cluster(Session& s) {
   const std::vector<std::string> ignored = s.args.list("ignore");
@@ -70,13 +22,14 @@ Task<Result<int>> examine_cluster(Session& s) {
     co_return usage(
         s, cat("--ignore: unknown check \"", check, "\"; use one of ", joined(findings::kChecks)));
   }
-  NARAD_CO_TRY(std::vector<doctor::Finding> found, co_await fetch_findings(s));
+  NARAD_CO_TRY(auto answer,
+               co_await s.client.call(client::kOk, http::Method::get, "/v1/cluster/findings"));
+  NARAD_CO_TRY(std::vector<doctor::Finding> found, doctor::read_findings(std::move(answer.body)));
   const std::vector<findings::MemberFacts> seen = co_await read_proxy_certificates(s);
   findings::add_proxy_findings(seen, s.env.clock.wall_millis().value() / 1000, found);
   std::erase_if(found, [&](const auto& f) { return std::ranges::count(ignored, f.check) != 0; });
   if (wants_text(s)) {
     print_out(s.terminal, doctor::findings_text(found));
-    co_await note_missing_defaults(s);
   } else {
     print_json(s.terminal, findings::findings_json(found));
   }

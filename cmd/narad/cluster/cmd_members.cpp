@@ -30,7 +30,7 @@ Task<std::string> quarantined(Session& s, std::vector<std::string> leaving) {
   std::string target = "/v1/cluster/quarantine";
   if (leaving.size() == 1) target += cat("?node=", http::encode_component(leaving.front()));
   auto answer = co_await s.client.call(client::kOk, Method::get, std::move(target));
-  // The node has already left, or the server's release lacks this route.
+  // The node has already left.
   if (!answer && answer.error().code() == Errc::not_found) co_return std::string();
   Result<QuarantineBody> seen = QuarantineBody();
   if (answer) {

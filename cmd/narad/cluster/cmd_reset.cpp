@@ -148,7 +148,6 @@ Task<Result<int>> preview_and_reset(Session& s, std::string target, InStore in_s
   NARAD_CO_TRY(auto preview,
                co_await s.client.call(client::kOk, Method::post, target + "dry_run=1"));
   NARAD_CO_TRY(Resets planned, read_resets(preview.body));
-  // A server that is older than tiered storage refuses the parameter, so it is sent only if needed.
   if (in_store == InStore::keep && planned.given_up_in_store > 0) {
     target += "from_store=1&";
     NARAD_CO_TRY(preview, co_await s.client.call(client::kOk, Method::post, target + "dry_run=1"));

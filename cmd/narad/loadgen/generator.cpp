@@ -35,14 +35,14 @@ Task<Result<bool>> Generator::topic_has_messages() {
   auto there = co_await client_.consume(settings_.topic, {});
   if (!there) co_return there.error();
   if (there.value().empty()) co_return false;
-  (void)co_await client_.nack(settings_.topic, there.value()[0].receipt_handle);
+  (void)co_await client_.release(settings_.topic, there.value()[0].receipt_handle);
   co_return true;
 }
 
 Task<void> Generator::run() {
   co_await produce();
   if (settings_.consume) co_await consume();
-  co_await nack_foreign();
+  co_await release_foreign();
 }
 
 Task<void> Generator::produce() {
@@ -57,11 +57,10 @@ Task<void> Generator::consume() {
   consumed_.took = std::max(last_delivery_ - phase_start_, Nanos(1));
 }
 
-// Nacks the messages of other producers. Errors are ignored: an expired lease is already
-// released.
-Task<void> Generator::nack_foreign() {
+// Releases the messages of other producers. Errors are ignored: an expired lease has ended already.
+Task<void> Generator::release_foreign() {
   for (std::string& handle : foreign_)
-    (void)co_await client_.nack(settings_.topic, std::move(handle));
+    (void)co_await client_.release(settings_.topic, std::move(handle));
 }
 
 Task<void> Generator::run_workers(const char* name, Task<void> (Generator::*worker)(),
@@ -144,7 +143,7 @@ Task<void> Generator::produce_worker() {
 }
 
 // Records deliveries in the ledger, and removes other producers' messages from the list. Those
-// are nacked at the end, because an ack would take them away from their intended consumers.
+// are released at the end, because an ack would take them away from their intended consumers.
 void Generator::keep_ours(std::vector<client::Received>& messages) {
   std::erase_if(messages, [this](client::Received& m) {
     bool foreign = !ledger_.record_delivery(m.payload);

@@ -54,7 +54,7 @@ class Generator {
  public:
   Generator(Env& env, Client& client, Settings settings, ProgressListener* progress);
 
-  // Returns whether the topic has a message to deliver. Leases one message and nacks it.
+  // Returns whether the topic has a message to deliver. Leases one message and releases it.
   Task<Result<bool>> topic_has_messages();
   // Runs the phases, and completes when all workers have ended. Failed requests are counted in the
   // results. A run that consumes takes every message in the topic, unless it verifies.
@@ -74,7 +74,7 @@ class Generator {
 
   Task<void> produce();
   Task<void> consume();
-  Task<void> nack_foreign();
+  Task<void> release_foreign();
   Task<void> run_workers(const char* name, Task<void> (Generator::*worker)(), Phase& phase);
   Task<void> run_worker(Task<void> (Generator::*worker)());
   std::optional<Share> next_share();

@@ -129,21 +129,10 @@ void conclude(const Session& s, Printer& printer, Leases& leases, bool read) {
 }
 
 // Gives a message back without counting the delivery and without the topic's backoff, because no
-// consumer has tried it. An older cluster gets the nearest request that it knows.
-Task<Result<void>> release_or_nack(Session& s, std::string handle) {
-  const std::string& topic = s.args.operand(0);
-  auto done = co_await s.client.release(topic, handle);
-  if (!done && done.error().code() == Errc::invalid_argument) {
-    done = co_await s.client.nack(topic, handle, Nanos(0));
-  }
-  // A cluster below feature level 5 refuses both.
-  if (!done && done.error().code() == Errc::conflict) done = co_await s.client.nack(topic, handle);
-  co_return done;
-}
-
+// consumer has tried it.
 Task<void> give_back(Session& s, std::string handle) {
   for (int attempt = 1;; ++attempt) {
-    const auto done = co_await release_or_nack(s, handle);
+    const auto done = co_await s.client.release(s.args.operand(0), handle);
     if (done || done.error().code() == Errc::gone) co_return;
     if (attempt == kAckTries || !is_retryable(done.error())) {
       complain(s.terminal, cat("release ", handle, ": ", done.error().text()));

@@ -10,12 +10,12 @@ namespace {
 // As a server answers ?detail=1: one that copies, one that nobody reports.
 constexpr const char* kAnswer = R"({"moves":[
  {"topic":"orders","partition":3,"from":"n1","to":"n4","id":4711,"from_disk":"d1","to_disk":"d2",
-  "reason":"joined","from_status":"alive","to_status":"alive","blocked":[],"started_at":1783615000,
+  "reason":"joined","from_status":"alive","to_status":"alive","started_at":1783615000,
   "report":{"phase":"copying","bytes_done":1288490189,"bytes_total":3650722201,
    "bytes_per_second":47290777,"write_bytes_per_second":1024,"seconds_left":49,"passes":1,
    "attempts":1,"frozen_ms":0}},
  {"topic":"a","partition":12,"from":"node-2","to":"n4","id":4712,"from_disk":"d1","to_disk":"d1",
-  "reason":"operator","from_status":"dead","to_status":"alive","blocked":["source_dead"],
+  "reason":"operator","from_status":"dead","to_status":"alive","blocked":"source_dead",
   "report_error":"node n4 did not answer in 1.5s"}]})";
 
 std::vector<RunningMove> some_moves() { return read_moves(kAnswer).value().moves; }
@@ -34,11 +34,11 @@ TEST(MovesTable, OBS_1_OBS_2_OneAlignedLinePerMove) {
 
 TEST(MovesTable, OBS_2_WhatHoldsMovesUp_IsSaidInASentenceEachOnce) {
   const MovesBody view = read_moves(R"({"moves":[
-      {"id":7,"topic":"a","partition":0,"from":"n1","to":"n2","blocked":["source_dead"],
+      {"id":7,"topic":"a","partition":0,"from":"n1","to":"n2","blocked":"source_dead",
        "blocked_details":[{"rule":"source_dead","detail":"n1 is dead"}]},
-      {"id":8,"topic":"a","partition":1,"from":"n1","to":"n2","blocked":["source_dead"],
+      {"id":8,"topic":"a","partition":1,"from":"n1","to":"n2","blocked":"source_dead",
        "blocked_details":[{"rule":"source_dead","detail":"n1 is dead"}]},
-      {"id":9,"topic":"a","partition":2,"from":"n1","to":"n3","blocked":["target_dead"],
+      {"id":9,"topic":"a","partition":2,"from":"n1","to":"n3","blocked":"target_dead",
        "blocked_details":[{"rule":"target_dead","detail":"n3 is dead"}]}]})")
                              .value();
   for (const bool detail : {false, true}) {
@@ -60,7 +60,7 @@ TEST(MovesTable, OBS_2_WhatHoldsMovesUp_IsSaidInASentenceEachOnce) {
 TEST(MovesTable, DeadSourceAndIncompleteCopy_IsExplainedOnce) {
   const MovesBody view = read_moves(R"({"moves":[
       {"id":7,"topic":"a","partition":0,"from":"n1","to":"n2",
-       "blocked":["source_dead","source_dead_copy_behind"],
+       "blocked":"source_dead",
        "blocked_details":[{"rule":"source_dead","detail":"general"},
                           {"rule":"source_dead_copy_behind","detail":"specific"}]}]})")
                              .value();
@@ -139,7 +139,7 @@ TEST(ReadMoves, WhatIsNoAnswer_IsRefused_AndOddFieldsAreOverlooked) {
     EXPECT_EQ(read_moves(body).error().code(), Errc::data_loss) << body;
   }
   const auto odd = read_moves(
-      R"({"moves":[7,{"topic":5,"partition":-1,"id":"x","blocked":[1,"b"],"report":[],
+      R"({"moves":[7,{"topic":5,"partition":-1,"id":"x","blocked":1,"blocked_details":[1,{"rule":"b"}],"report":[],
           "started_at":9223372036854775807}]})");
   ASSERT_EQ(odd.value().moves.size(), 1u);
   EXPECT_EQ(odd.value().moves[0].blocked, std::vector<std::string>{"b"});
@@ -420,7 +420,7 @@ TEST(PauseView, IsASentenceAndWhatIsLeft) {
 TEST(MovesTable, APausedMove_SaysWhatPausesIt) {
   MovesBody view =
       read_moves(R"({"paused":true,"moves":[{"id":7,"topic":"orders","partition":3,"from":"n1",
-        "to":"n2","from_status":"alive","to_status":"alive","blocked":["source_dead"],
+        "to":"n2","from_status":"alive","to_status":"alive","blocked":"source_dead",
         "paused_by":["move","source","target","cluster"]}]})")
           .value();
   EXPECT_TRUE(view.paused);
@@ -454,7 +454,7 @@ TEST(StartedMove, ABudgetBelowWhatIsWritten_IsSaidAtOnce) {
 TEST(MovesTable, ABudgetBelowWhatIsWritten_IsSaid) {
   const auto with = [](int budget) {
     return read_moves(cat(R"({"moves":[{"id":7,"topic":"orders","partition":3,"from":"n1","to":"n2",
-        "blocked":[],"report":{"phase":"copying","bytes_done":1,"bytes_total":9,
+        "report":{"phase":"copying","bytes_done":1,"bytes_total":9,
         "bytes_per_second":5000,"write_bytes_per_second":8192,"budget_bytes_per_second":)",
                           budget, "}}]}"))
         .value()

@@ -106,7 +106,6 @@ class Salvage {
       return ok();
     };
     std::uint64_t records = 0;
-    bool has_deduplication_ids = false;
     while (const std::optional<salvage::Record> record = next_record()) {
       const auto line = salvage::batch_line(*record, wall_clock_now());
       if (!line) {
@@ -117,7 +116,6 @@ class Salvage {
       }
       buffer += line.value();
       ++records;
-      has_deduplication_ids = has_deduplication_ids || !record->deduplication_id.empty();
       if (buffer.size() >= kFlushBytes) {
         NARAD_TRY(flush());
       }
@@ -126,10 +124,6 @@ class Salvage {
     NARAD_TRY(flush());
     if (file) {
       NARAD_TRY(file->finish());
-    }
-    if (has_deduplication_ids) {
-      say("notice: some lines have a deduplication_id, which a server before 0.14.0 refuses in a "
-          "topic without a window; use --produce there");
     }
     report_.records = records;
     report_.complete = true;

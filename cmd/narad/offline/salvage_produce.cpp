@@ -10,7 +10,6 @@
 #include "internal/offline/salvage/identity.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
-#include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
 namespace {
@@ -81,7 +80,7 @@ class Attempts {
           cat(what, ". Remove the cause, or add --skip-refused. ",
               report_.restores
                   ? "A record without a required key, or against the schema, is restored only "
-                    "for an admin or the topic's owner, by a server from 0.14.0 on"
+                    "for an admin or the topic's owner"
                   : "With --restore, the schema and the need for keys are not checked"));
     }
     say(what);
@@ -116,23 +115,15 @@ class Attempts {
   bool in_doubt_ = false;  // a failed attempt may have stored the current batch
 };
 
-// The fields that the server takes.
-struct SentFields {
-  bool ids = true;
-  bool origins = true;
-  bool deduplication_ids = true;
-};
-
 std::vector<client::BatchRecord> batch_records(std::span<const salvage::Record> batch,
-                                               SentFields with, UnixMillis now) {
+                                               bool with_deduplication_ids, UnixMillis now) {
   std::vector<client::BatchRecord> records;
   records.reserve(batch.size());
   for (const salvage::Record& record : batch) {
     client::BatchRecord out{record.key, record.payload};
-    if (with.ids) out.id.bytes = record.id.bytes;
-    if (with.ids && with.deduplication_ids) out.deduplication_id = record.deduplication_id;
+    out.id.bytes = record.id.bytes;
+    if (with_deduplication_ids) out.deduplication_id = record.deduplication_id;
     MessageAttributes attributes = decode_attributes(record.attributes);
-    if (!with.ids || !with.origins) attributes.origins.clear();
     for (const DeadLetterOrigin& origin : attributes.origins) {
       out.dead_letters.push_back({origin.topic, origin.partition, origin.offset,
                                   std::string(origin.reason()), origin.detail, origin.deliveries,
@@ -185,30 +176,14 @@ Task<void> produce_records(Session& session, salvage::Outbox& outbox, SalvageRep
     options.partition = PartitionId(static_cast<std::uint32_t>(session.args.integer("partition")));
   }
   Attempts attempts(session, outbox, report);
-  for (SentFields with{.deduplication_ids = report.may_have_window};;) {
+  for (;;) {
     // Only this task uses the outbox, so the batch stays valid while it waits.
     const std::span<const salvage::Record> batch = outbox.batch();
     if (interrupt_requested()) co_return;
     if (batch.empty()) break;
-    auto records = batch_records(batch, with, session.env.clock.wall_millis());
+    auto records = batch_records(batch, report.may_have_window, session.env.clock.wall_millis());
     auto sent =
         co_await session.client.produce_salvaged(report.destination, std::move(records), options);
-    if (!sent && sent.error().has(reasons::kLevelRising)) {
-      sent = Error(Errc::busy, sent.error().text());  // the level is being raised, so keep the ids
-    }
-    if (!sent && client::refused_dead_letters(sent.error()) && std::exchange(with.origins, false)) {
-      complain(session.terminal,
-               "notice: the server is older than 0.14.0, so dead letters are sent without their "
-               "sources, and a redrive of them needs --to");
-      continue;
-    }
-    // Headers and delays are never left out, so a batch that has them fails the second time too.
-    if (!sent && client::refused_attributes(sent.error()) && std::exchange(with.ids, false)) {
-      complain(
-          session.terminal,
-          "notice: the cluster is below feature level 10, so the records are sent without ids");
-      continue;
-    }
     if (sent && sent.value().records != batch.size()) {
       sent = Error(Errc::data_loss, cat("the server accepted ", sent.value().records, " of ",
                                         batch.size(), " records; check its address"));

@@ -18,7 +18,6 @@
 #include "pkg/http/query.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
-#include "pkg/reasons/older_releases.h"
 
 namespace narad::cli {
 namespace {
@@ -49,26 +48,6 @@ Result<std::string> read_schema(const Session& s) {
                       "; give a JSON Schema, @FILE, or - for standard input"));
   }
   return json::compact(text).value_or(text);
-}
-
-constexpr std::string_view kStrictSchemaQuery = "?strict_schema=true";
-
-// Returns whether the topic's current schema version is strict. An older server has no such
-// versions.
-Task<Result<bool>> has_strict_schema(Session& s) {
-  const auto versions = co_await s.client.schema_history(s.args.operand(0));
-  if (!versions && versions.error().code() != Errc::not_found) co_return versions.error();
-  co_return versions && !versions.value().empty() && versions.value().back().strict;
-}
-
-// Fails if --strict-schema was given and had no effect.
-Task<Result<int>> confirm_strict_schema(Session& s) {
-  if (!s.args.flag("strict-schema")) co_return 0;
-  NARAD_CO_TRY(const bool strict, co_await has_strict_schema(s));
-  if (strict) co_return 0;
-  co_return refuse(
-      "the schema is in effect, but it is not strict: the server is older than 0.5.0, or the topic "
-      "already had this schema as a lenient version");
 }
 
 Result<void> check_delay_flag(const Arguments& args) {
@@ -124,8 +103,7 @@ Task<Result<int>> create_topic(Session& s) {
     NARAD_CO_TRY(has_added_dead_letters, co_await add_dead_letter_topic(s));
   }
   std::string body = w.take();
-  std::string target = cat("/v1/topics", s.args.flag("strict-schema") ? kStrictSchemaQuery : "");
-  auto created = co_await s.client.call(client::kCreated, Method::post, std::move(target),
+  auto created = co_await s.client.call(client::kCreated, Method::post, "/v1/topics",
                                         std::move(body), "application/json");
   if (!created && has_added_dead_letters) {
     complain(s.terminal, cat("notice: the dead-letter topic ", s.args.text("dead-letter-topic"),
@@ -140,7 +118,7 @@ Task<Result<int>> create_topic(Session& s) {
   if (s.args.flag("replica") && s.args.text("from") != "earliest") {
     s.terminal.err(late_replica_note(std::move(answer.body)));
   }
-  co_return co_await confirm_strict_schema(s);
+  co_return 0;
 }
 
 Task<Result<int>> add_topic(Session& s) {
@@ -295,11 +273,11 @@ Task<Result<int>> show_schema(Session& s) {
   co_return 0;
 }
 
-std::string edit_body(const Arguments& args, std::string_view schema, TopicCommand command) {
+std::string edit_body(const Arguments& args, std::string_view schema) {
   json::Writer w;
   w.begin_object();
   if (args.given("partitions")) w.member("partitions", args.integer("partitions"));
-  write_setting_flags(w, args, command);
+  write_setting_flags(w, args, TopicCommand::edit);
   if (!schema.empty()) w.key("schema").raw(schema);
   if (args.given("schema-base-version")) {
     w.member("schema_base_version", args.integer("schema-base-version"));
@@ -314,15 +292,10 @@ Task<Result<int>> edit(Session& s) {
   }
   NARAD_CO_TRY(check_setting_flags(s.args));
   NARAD_CO_TRY(const std::string schema, read_schema(s));
-  std::string body = edit_body(s.args, schema, TopicCommand::edit);
+  std::string body = edit_body(s.args, schema);
   if (body == "{}")
     co_return refuse("nothing to change: give a setting; see narad help topic edit");
-  bool strict = s.args.flag("strict-schema");
-  if (!strict && !schema.empty()) {
-    // A lenient version after a strict one would let through messages that are refused now.
-    NARAD_CO_TRY(strict, co_await has_strict_schema(s));
-  }
-  const std::string target = topic_path(s.args.operand(0), strict ? kStrictSchemaQuery : "");
+  const std::string target = topic_path(s.args.operand(0));
   if (s.args.flag("dry-run")) {
     NARAD_CO_TRY(const client::Answer preview, co_await dry_run_edit(s, target, std::move(body)));
     print_data(s, preview.body);
@@ -332,18 +305,14 @@ Task<Result<int>> edit(Session& s) {
   if (s.args.given("retention") && !s.args.flag("yes") && s.terminal.is_interactive()) {
     if (!co_await confirm_retention(s, target, body)) co_return refuse("aborted");
   }
-  auto answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
-  if (!answer && answer.error().has(reasons::kPredatesResetRetention)) {
-    body = edit_body(s.args, schema, TopicCommand::edit_without_reset);
-    answer = co_await s.client.call(client::kOk, Method::patch, target, std::move(body));
-  }
-  if (!answer) co_return answer.error();
-  print_data(s, answer.value().body);
-  print_topic_warnings(s, answer.value().body);
+  NARAD_CO_TRY(client::Answer answer,
+               co_await s.client.call(client::kOk, Method::patch, target, std::move(body)));
+  print_data(s, answer.body);
+  print_topic_warnings(s, answer.body);
   if (s.args.given("retention")) {
-    s.terminal.err(co_await shorter_replicas_note(s.client, std::move(answer.value().body)));
+    s.terminal.err(co_await shorter_replicas_note(s.client, std::move(answer.body)));
   }
-  co_return co_await confirm_strict_schema(s);
+  co_return 0;
 }
 
 Task<Result<int>> remove_topic(Session& s) {
@@ -391,13 +360,8 @@ int topic_attach(const Arguments& a, Terminal& t) { return run_session(a, t, att
 int topic_detach(const Arguments& a, Terminal& t) { return run_session(a, t, detach); }
 int topic_children(const Arguments& a, Terminal& t) { return run_session(a, t, children); }
 
-constexpr FlagSpec kStrictSchema = {"strict-schema",
-                                    0,
-                                    FlagKind::boolean,
-                                    "false",
-                                    "",
-                                    "with --schema, assert formats and check later changes at "
-                                    "every depth; a strict schema stays strict without this flag"};
+// Every new schema is strict.
+constexpr FlagSpec kStrictSchema = {"strict-schema", 0, FlagKind::boolean, "false"};
 constexpr FlagSpec kSchema = {
     "schema",
     0,
@@ -458,7 +422,6 @@ CommandSpec topic_add_command() {
            kPartitionMax},
           {{"jobs", 0, boolean, "false", "", "create a job queue with its dead-letter topic"},
            kSchema,
-           kStrictSchema,
            {"parent", 0, text, "", "TOPIC", "create the topic as a fan-out child of this topic"},
            kDelay,
            kFrom,
@@ -467,6 +430,7 @@ CommandSpec topic_add_command() {
            {"if-not-exists", 0, boolean, "false", "",
             "if the topic exists, print it and succeed; its settings are not compared or changed"},
            kOutput}),
+      .retired_flags = {kStrictSchema},
       .connects = true,
       .run = topic_add};
 }
@@ -496,13 +460,13 @@ CommandSpec topic_edit_command() {
           {"partitions", 0, integer, "0", "N", "new number of partitions; it can only increase", 1,
            kPartitionMax},
           {kSchema,
-           kStrictSchema,
            {"schema-base-version", 0, integer, "0", "N",
             "with --schema, fail unless the topic's current schema is version N"},
            {"dry-run", 0, boolean, "false", "",
             "print the topic as it would be, and the warnings, without changing it"},
            kYes,
            kOutput}),
+      .retired_flags = {kStrictSchema},
       .connects = true,
       .run = topic_edit};
 }

@@ -3,18 +3,13 @@
 #include <chrono>
 
 #include "cmd/narad/common/operator.h"
-#include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/topics/fanout_notes.h"
 #include "cmd/narad/topics/queue_view.h"
-#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
 namespace narad::cli {
 namespace {
-
-// Every release that supports this level refuses a dry run that it cannot do.
-constexpr std::uint64_t kRefusesDryRunLevel = kDiskFaultsFeatureLevel;
 
 struct Unsettled {
   std::uint64_t messages = 0;
@@ -62,12 +57,7 @@ Task<std::string> uncounted_retention_warning(Session& s, Error why) {
 }  // namespace
 
 Task<Result<client::Answer>> dry_run_edit(Session& s, std::string target, std::string body) {
-  const Error too_old = refuse("the server is too old for a dry run; nothing was changed");
-  auto caller = co_await s.client.call(client::kOk, http::Method::get, "/v1/whoami");
-  if (!caller) co_return caller.error().code() == Errc::not_found ? too_old : caller.error();
-  NARAD_CO_TRY(const json::Document document, read_object(std::move(caller.value().body), too_old));
-  if (Fields(document.root()).count("feature_level") < kRefusesDryRunLevel) co_return too_old;
-  target += target.find('?') == std::string::npos ? "?dry_run=true" : "&dry_run=true";
+  target += "?dry_run=true";
   co_return co_await s.client.call(client::kOk, http::Method::patch, std::move(target),
                                    std::move(body));
 }

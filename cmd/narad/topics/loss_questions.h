@@ -7,7 +7,7 @@
 
 namespace narad::cli {
 
-// Sends the PATCH as a dry run. Fails instead if the server is so old that it might apply it.
+// Sends the PATCH as a dry run.
 Task<Result<client::Answer>> dry_run_edit(Session& s, std::string target, std::string body);
 
 // Returns whether to go on with a PATCH that has --retention. It asks only if unsettled messages

@@ -43,7 +43,7 @@ FlagSpec setting_flag_spec(TopicCommand command, const TopicSetting& setting) {
 }
 
 // Returns a count, a size or a duration as the API takes it, or a rate as it is kept. -1 keeps
-// messages for ever under both contracts. An invalid size or rate is negative.
+// messages for ever. An invalid size or rate is negative.
 std::int64_t setting_number(const Arguments& args, const TopicSetting& setting) {
   const std::string_view name = setting.flag.name;
   if (setting.kind == SettingKind::count) return args.integer(name);
@@ -90,8 +90,6 @@ std::vector<FlagSpec> with_setting_flags(TopicCommand command, const FlagSpec& f
 }
 
 Result<void> check_setting_flags(const Arguments& args) {
-  if (args.flag("strict-schema") && !args.given("schema"))
-    return refuse("--strict-schema needs --schema");
   const TopicSetting& total = topic_setting("retention_ms");
   const TopicSetting& local = topic_setting("local_retention_ms");
   NARAD_TRY(check_setting_flag(args, total));
@@ -128,7 +126,7 @@ void write_setting_flags(json::Writer& w, const Arguments& args, TopicCommand co
       w.member(setting.name, args.text(flag));
     } else if (const std::int64_t number = setting_number(args, setting);
                number == 0 && flag == "retention" && command == TopicCommand::edit) {
-      w.member("reset_retention", true);  // under contract 3, a 0 would keep messages for ever
+      w.member("reset_retention", true);  // a 0 would keep messages for ever
     } else if (number != 0 || !setting.has_default || command != TopicCommand::add) {
       w.member(setting.name, number);
     }

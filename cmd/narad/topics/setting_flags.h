@@ -10,13 +10,7 @@
 
 namespace narad::cli {
 
-enum class TopicCommand : std::uint8_t {
-  add,
-  edit,
-  // For an older server, which does not know reset_retention and takes a retention of 0 for its
-  // default.
-  edit_without_reset,
-};
+enum class TopicCommand : std::uint8_t { add, edit };
 
 // Returns `first`, then the flags of the settings, and then `others`.
 std::vector<FlagSpec> with_setting_flags(TopicCommand command, const FlagSpec& first,

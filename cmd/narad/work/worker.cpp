@@ -351,12 +351,10 @@ Task<std::string> Worker::settle(HeldPtr held) {
       held->is_acking = false;
       co_return cat(may_have_arrived ? "perhaps " : "not ", call.words, ", its lease has ended");
     }
-    // The topic has no dead-letter topic, or the cluster cannot snooze.
-    if (error.code() == Errc::conflict &&
-        (call.mode == client::AckMode::reject || verdict.ending == Ending::snooze)) {
+    // The topic has no dead-letter topic.
+    if (error.code() == Errc::conflict && call.mode == client::AckMode::reject) {
       verdict.ending = Ending::nack;
-      call = {
-          client::AckMode::nack, {.reason = verdict.reason, .delay = call.options.delay}, "nacked"};
+      call = {client::AckMode::nack, {.reason = verdict.reason}, "nacked"};
       continue;
     }
     may_have_arrived = may_have_arrived || client::may_have_taken_effect(error);
