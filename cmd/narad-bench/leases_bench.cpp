@@ -1,6 +1,5 @@
 // Benchmarks what stored leases cost on three nodes with three copies. results.md has the method.
 #include <algorithm>
-#include <boost/json.hpp>
 #include <cstdio>
 #include <filesystem>
 #include <fstream>
@@ -10,7 +9,6 @@
 #include "cmd/narad-bench/figures.h"
 #include "cmd/narad-bench/move_steps.h"
 #include "cmd/narad-bench/peers_measure.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/storage/delivery/journal/lease_format.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/text.h"
@@ -27,13 +25,6 @@ void start_queue(Cluster& cluster, int partitions) {
       cluster,
       cat(R"("partitions":)", partitions, R"(,"visibility_timeout_ms":900000,)",
           R"("max_in_flight_per_partition":200000,"max_acked_ahead_per_partition":200000)"));
-}
-
-// An older baseline keeps these leases only in memory.
-bool stores_leases(Http& http) {
-  const std::string body = must(http.get("/v1/cluster/features"), 200, "features").body;
-  return boost::json::parse(body).at("feature_level").to_number<std::uint64_t>() >=
-         kMachineFaultsFeatureLevel;
 }
 
 // Returns the number of leases in the journals of all replicas together.
@@ -73,7 +64,7 @@ std::vector<Handles> hold_jobs(Cluster& cluster, std::size_t jobs, int batch) {
     }
   }
   const auto all_are_stored = [&] { return leases_in_journals(cluster) >= jobs * cluster.size(); };
-  if (stores_leases(http) && !soon(all_are_stored, 60s, 100ms)) fail("the leases are not stored");
+  if (!soon(all_are_stored, 60s, 100ms)) fail("the leases are not stored");
   drain_output(cluster);
   return batches;
 }

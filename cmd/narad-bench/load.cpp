@@ -20,7 +20,7 @@ constexpr const char* kJson = "application/json";
 
 // Returns the part of a request that follows its target, up to the value of Content-Length.
 std::string headers(const NaradCalls& calls, std::string_view content_type) {
-  return cat(" HTTP/1.1\r\nHost: 127.0.0.1\r\n",
+  return cat(" HTTP/1.1\r\nHost: 127.0.0.1\r\nX-Narad-Client: bench\r\n",
              calls.authorization.empty() ? "" : cat("Authorization: ", calls.authorization, "\r\n"),
              "Content-Type: ", content_type, "\r\nContent-Length: ");
 }

@@ -87,7 +87,8 @@ class Producer : public Client {
 // How to call a Narad node.
 struct NaradCalls {
   std::string authorization;  // the header's value; empty if security is off
-  bool carries_acks = false;  // whether the node has POST consume and the binary response
+  bool carries_acks =
+      false;  // whether a consume carries the acks, and asks for the binary response
   std::string topic_path = kTopicPath;
   std::size_t topics = 1;      // if there are more, single produces go round numbered_topic_path()
   std::string wait = "500ms";  // of a consume

@@ -15,14 +15,6 @@ Workload on_cluster(Workload workload, int partitions = 6) {
   return workload;
 }
 
-// Replicated topics exist from release 0.8.0. The other features need 0.13.0.
-bool can_run(std::string_view version, const Workload& workload) {
-  if (workload.nodes == 1 || !version.starts_with("0.")) return true;
-  version.remove_prefix(2);
-  const int minor = parse_number<int>(version.substr(0, version.find('.'))).value_or(0);
-  return minor >= (workload.promise == Workload::Promise::none && !workload.transport.tls ? 8 : 13);
-}
-
 double value_of(const Sample& sample, Unit unit) {
   switch (unit) {
     case Unit::messages_per_second:
@@ -168,8 +160,7 @@ std::vector<Side> sides_of(const Case& row, const Rivals& rivals) {
       reference == kSixPartitions || reference == kOrdinaryTopic || reference == kNoTls) {
     sides.push_back(reference);
   }
-  if (rivals.baseline_version && can_run(*rivals.baseline_version, row.workload))
-    sides.push_back(kBaseline);
+  if (rivals.baseline_version) sides.push_back(kBaseline);
   return sides;
 }
 

@@ -28,7 +28,7 @@ std::vector<std::string> default_rows(Disks disks);
 struct Rivals {
   bool redis = false;
   bool nats = false;
-  std::optional<std::string> baseline_version{};  // such as "0.6.0"
+  std::optional<std::string> baseline_version{};  // such as "0.15.0"
 };
 
 // Returns the sides that run in `row`, starting with this build. A baseline is left out if its

@@ -50,8 +50,7 @@ class NaradRun {
     calls_.topics = workload.topics;
     traffic_.keys = workload.keys;
     traffic_.deduplicated = workload.promise != Workload::Promise::none;
-    const auto probe = http_.post(cat(kTopicPath, "/consume"), "{\"ack\":[]}");
-    calls_.carries_acks = probe && probe->status != 405;
+    calls_.carries_acks = true;
   }
 
   Sample run() {
@@ -94,11 +93,12 @@ class NaradRun {
     // An owner that is creating hundreds of partitions may respond too late, which gives 503.
     const auto start = Clock::now();
     auto info = http_.get(kTopicPath);
-    while (info && info->status == 503 && seconds_since(start) < kStallSecondsMax) {
+    while (info && (info->status == 200 || info->status == 503) && !describes_whole_topic(info) &&
+           seconds_since(start) < kStallSecondsMax) {
       ::poll(nullptr, 0, 100);
       info = http_.get(kTopicPath);
     }
-    if (!info || info->status != 200) {
+    if (!describes_whole_topic(info)) {
       throw std::runtime_error("cannot read the topic: " + (info ? info->body : "no response"));
     }
     const std::string name = cat('"', field, "\":");

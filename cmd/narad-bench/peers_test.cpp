@@ -115,8 +115,9 @@ TEST(PeersParsers, ConsumeResponsesOfBothForms_GivePayloadsAndHandles) {
   Ledger ledger = ledger_of(3);
   std::string handles;
   EXPECT_EQ(read_messages(binary_response({payload(0), payload(1)}), ledger, handles), 2U);
-  const std::string json = cat(R"([{"key":"k","payload":")", to_base64(as_bytes(payload(2))),
-                               R"(","payload_encoding":"base64","receipt_handle":"0:1:5"}])");
+  const std::string json =
+      cat(R"({"messages":[{"key":"k","payload":")", to_base64(as_bytes(payload(2))),
+          R"(","payload_encoding":"base64","receipt_handle":"0:1:5"}]})");
   EXPECT_EQ(read_messages(json, ledger, handles), 1U);
   EXPECT_EQ(handles, R"("2:7:18446744073709551615","2:8:18446744073709551615","0:1:5")");
   EXPECT_EQ(failure_of([&] { ledger.require_complete(); }), "");
@@ -261,7 +262,7 @@ Sides sides_in(std::string_view row, const Rivals& rivals) {
 }
 
 TEST(PeersRows, Row_RunsItsReferenceAndTheBaseline) {
-  const Rivals all{.redis = true, .nats = true, .baseline_version = "0.12.0"};
+  const Rivals all{.redis = true, .nats = true, .baseline_version = "0.15.0"};
   EXPECT_EQ(sides_in("batch", all), (Sides{kThisBuild, kRedis, kBaseline}));
   EXPECT_EQ(sides_in("flow", all), (Sides{kThisBuild, kBaseline}));
   EXPECT_EQ(sides_in("loop", all), (Sides{kThisBuild, kNoIoThreads}));
@@ -269,25 +270,7 @@ TEST(PeersRows, Row_RunsItsReferenceAndTheBaseline) {
   EXPECT_EQ(sides_in("batch", {}), Sides{kThisBuild});
   EXPECT_EQ(sides_in("cluster-batch", {}), Sides{kThisBuild});
   EXPECT_EQ(sides_in("cluster-partitions", {}), (Sides{kThisBuild, kSixPartitions}));
-  EXPECT_EQ(sides_in("cluster-ordered", all), (Sides{kThisBuild, kOrdinaryTopic}));
-}
-
-TEST(PeersRows, BaselineWithoutReplication_RunsOnlyOnOneNode) {
-  for (const char* version : {"0.1.0", "0.6.0", "0.7.1"}) {
-    const Rivals rivals{.baseline_version = version};
-    EXPECT_EQ(sides_in("batch", rivals), (Sides{kThisBuild, kBaseline})) << version;
-    EXPECT_EQ(sides_in("cluster-batch", rivals), Sides{kThisBuild}) << version;
-  }
-  for (const char* version : {"0.8.0", "0.10.0", "1.0.0"}) {
-    EXPECT_EQ(sides_in("cluster-batch", {.baseline_version = version}),
-              (Sides{kThisBuild, kBaseline}))
-        << version;
-  }
-}
-
-TEST(PeersRows, BaselineWithDeduplication_RunsOnSuchTopics) {
-  EXPECT_EQ(sides_in("cluster-ordered", {.baseline_version = "0.13.0"}),
-            (Sides{kThisBuild, kOrdinaryTopic, kBaseline}));
+  EXPECT_EQ(sides_in("cluster-ordered", all), (Sides{kThisBuild, kOrdinaryTopic, kBaseline}));
 }
 
 TEST(PeersRows, DefaultRowsOnCloudDisks_HaveThreeNodesAndATarget) {

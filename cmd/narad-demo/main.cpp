@@ -18,7 +18,6 @@
 #include "cmd/narad/cluster/cluster_view.h"
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/moves/moves_view.h"
-#include "internal/core/config/defaults.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/runtime.h"
 
@@ -443,8 +442,6 @@ int change_members(const std::string& binary, const std::vector<Item>& items) {
   cluster_options.nodes = kNodes;
   cluster_options.testing = false;
   cluster_options.binary = binary;
-  cluster_options.env["NARAD_DEFAULTS"] = kLatestDefaults;
-  cluster_options.env["NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT"] = "true";  // all nodes are on loopback
   cluster_options.env["NARAD_SECURITY_ENABLED"] = "true";
   cluster_options.env["NARAD_ADMIN_PASSWORD"] = password;
   cluster_options.env["NARAD_CLUSTER_SECRET"] = made_up_secret();
