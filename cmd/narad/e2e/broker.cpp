@@ -30,6 +30,11 @@ void Broker::launch() {
   if (options_.testing) child.env["NARAD_TESTING"] = "1";
   // Tests of security say so; all others need no users.
   child.env.try_emplace("NARAD_SECURITY_ENABLED", "false");
+  // Test clusters run on one machine, and most of them have neither users nor TLS.
+  if (child.env.contains("NARAD_CLUSTER_PEERS")) {
+    child.env.try_emplace("NARAD_SECURITY_ALLOW_INSECURE_CLUSTER", "true");
+    child.env.try_emplace("NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT", "true");
+  }
   // The disk of the test machine may be nearly full.
   child.env.try_emplace("NARAD_MOVES_MAX_DISK_PERCENT", "100");
   earlier_ = log();
@@ -76,7 +81,7 @@ std::map<int, std::int64_t> high_watermarks(std::uint16_t port, const std::strin
   std::map<int, std::int64_t> watermarks;
   Http http(port);
   auto info = http.get("/v1/topics/" + topic);
-  if (!info || info->status != 200) return watermarks;
+  if (!describes_whole_topic(info)) return watermarks;
   const json::value described = json::parse(info->body);
   for (const auto& stat : described.as_object().at("partition_stats").as_array()) {
     const auto& s = stat.as_object();

@@ -153,7 +153,7 @@ TEST_F(Cli, ProduceAndConsume_ShowEveryKindOfPayload) {
   Ran replay = narad({"replay", "t", "--partition", "2"});
   EXPECT_EQ(replay.err, "3 message(s) replayed from p2 [0, 3)\n");
   EXPECT_THAT(replay.out, ContainsRegex("^\\[p2 @0\\] key=k1 [0-9:]{8}\\.000 \\{\"id\":1\\}\n"));
-  EXPECT_THAT(replay.out, ContainsRegex("\\[p2 @1\\] key=key-[0-9a-z]+ [0-9:]{8}\\.000 plain\n"));
+  EXPECT_THAT(replay.out, ContainsRegex("\\[p2 @1\\] [0-9:]{8}\\.000 plain\n"));
   EXPECT_THAT(replay.out, HasSubstr(" (binary, 3 bytes)\n00000000  41 ff 00 "));
   EXPECT_EQ(good({"replay", "t", "--partition=2", "--from=1", "--to=2", "--raw"}), "\"plain\"\n");
 

@@ -1,4 +1,4 @@
-// Runs docs/clients.md, and under both contracts the CLI's commands for topics and messages.
+// Runs docs/clients.md, and the CLI's commands for topics and messages.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -7,7 +7,6 @@
 
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
-#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -46,15 +45,9 @@ TEST(ClientsPage, ProducersAndApplicationsInThreeLanguages_Work) {
     EXPECT_THAT(ran.out, HasSubstr(expected)) << ran.err;
 }
 
-// Runs shell commands against a broker with the given http.contract.
+// Runs shell commands against a broker.
 class Commands : public ::testing::Test {
  protected:
-  explicit Commands(int contract = 2) : broker_(directory_ / "data", broker_options(contract)) {}
-  static BrokerOptions broker_options(int contract) {
-    BrokerOptions options;
-    options.env["NARAD_HTTP_CONTRACT"] = cat(contract);
-    return options;
-  }
   void SetUp() override { ASSERT_TRUE(broker_.start()) << broker_.why(); }
 
   ChildOptions options() const {
@@ -79,15 +72,10 @@ class Commands : public ::testing::Test {
   }
 
   TempDir directory_;
-  Broker broker_;
+  Broker broker_{directory_ / "data"};
 };
 
-class ClientCommands : public Commands, public ::testing::WithParamInterface<int> {
- protected:
-  ClientCommands() : Commands(GetParam()) {}
-};
-
-TEST_P(ClientCommands, TopicSettings_MeanTheSameUnderBothContracts) {
+TEST_F(Commands, TopicSettings_AreChangedByTheirFlags) {
   const auto retention = [](std::int64_t ms) {
     return HasSubstr(cat("\"retention_ms\": ", ms, ','));
   };
@@ -115,14 +103,14 @@ TEST_P(ClientCommands, TopicSettings_MeanTheSameUnderBothContracts) {
   EXPECT_THAT(good("narad topic edit t --max-deliveries 0"), Not(HasSubstr("dlq")));
 }
 
-TEST_P(ClientCommands, BodylessAndBatchRequests_PassTheGuards) {
+TEST_F(Commands, BodylessAndBatchRequests_PassTheGuards) {
   good("narad topic add t; narad bench t --count 200 --batch 50 --workers 2");
   EXPECT_THAT(good("narad cluster rebalance --dry-run; narad cluster members --detail -o text"),
               HasSubstr("TO DISPATCH"));
   EXPECT_THAT(sh("narad cluster members forget nobody").err, HasSubstr("http 404"));
 }
 
-TEST_P(ClientCommands, PubLines_StopsAtTheRefusedLineAndSubTakesOnlyItsCount) {
+TEST_F(Commands, PubLines_StopsAtTheRefusedLineAndSubTakesOnlyItsCount) {
   good(R"(narad topic add t --partitions 1 --schema '{"type":"integer"}')");
   const Ran pub = sh("(seq 1500; echo; echo x; echo 9) >in; narad pub t --lines in");
   EXPECT_EQ(pub.exit.code, 1);
@@ -134,7 +122,7 @@ TEST_P(ClientCommands, PubLines_StopsAtTheRefusedLineAndSubTakesOnlyItsCount) {
               ContainsRegex(R"("payload":3,"timestamp":[0-9]+,"delivery_count":1)"));
 }
 
-TEST_P(ClientCommands, PubLines_SendsALineWhileThePipeStaysOpen) {
+TEST_F(Commands, PubLines_SendsALineWhileThePipeStaysOpen) {
   good("narad topic add t");
   // The writer continues only after its first line has been consumed.
   good("(echo first; narad sub t --count 1 --raw >got; printf last) | narad pub t --lines");
@@ -142,12 +130,11 @@ TEST_P(ClientCommands, PubLines_SendsALineWhileThePipeStaysOpen) {
   EXPECT_EQ(good("narad sub t --count 1 --raw"), "\"last\"\n");
 }
 
-TEST_P(ClientCommands, Redrive_KeepsKeysAndBytesAndPassesARefusedMessage) {
+TEST_F(Commands, Redrive_KeepsKeysAndBytesAndPassesARefusedMessage) {
   good(R"(narad topic add dlq --partitions 1 --max-acked-ahead 5
           narad topic add t --partitions 1 --schema '{"type":"integer"}')");
   const auto produce = [&](const std::string& query, const std::string& payload) {
-    const auto answer = broker_.client().request("POST", "/v1/topics/dlq/produce" + query, payload,
-                                                 {{"X-Narad-Client", "test"}});
+    const auto answer = broker_.client().post("/v1/topics/dlq/produce" + query, payload);
     ASSERT_TRUE(answer && answer->status == 202);
   };
   produce("?key=bad", "\xff");
@@ -361,14 +348,14 @@ TEST_F(Commands, FlagThatWouldBeIgnored_IsRefusedOrNamed) {
   EXPECT_THAT(sh("narad topic ls --password p").err, HasSubstr("the password is not used"));
 }
 
-TEST_F(Commands, StrictSchema_StaysStrictThroughAnEdit) {
-  good(R"(narad topic add t --strict-schema --schema '{"type":"string","format":"date"}')");
-  good(R"(narad topic edit t --schema '{"format":"date"}')");
-  EXPECT_THAT(sh(R"(narad pub t '"soon"')").err, HasSubstr("does not have the format"));
-  good("narad pub t 7; narad topic add lenient --schema '{}'");
-  const Ran unchanged = sh("narad topic edit lenient --strict-schema --schema '{}'");
-  EXPECT_EQ(unchanged.exit.code, 1);
-  EXPECT_THAT(unchanged.err, HasSubstr("it is not strict"));
+TEST_F(Commands, Schema_IsStrictWithOrWithoutTheRetiredFlag) {
+  for (const std::string flag : {"", "--strict-schema"}) {
+    good(cat("narad topic add t ", flag, R"( --schema '{"type":"string","format":"date"}')"));
+    EXPECT_THAT(sh(R"(narad pub t '"soon"')").err, HasSubstr("does not have the format")) << flag;
+    good(cat("narad topic edit t ", flag, R"( --schema '{"format":"date"}')"));
+    EXPECT_THAT(sh(R"(narad pub t '"soon"')").err, HasSubstr("does not have the format")) << flag;
+    good("narad pub t 7; narad topic rm t --yes");
+  }
 }
 
 TEST_F(Commands, TopicEdit_ChangesTheLimitsUnlessItIsRefused) {
@@ -411,23 +398,10 @@ TEST(RedriveWithoutAGrant, Messages_KeepTheirDeliveries) {
               HasSubstr(R"("delivery_count":1)"));
 }
 
-INSTANTIATE_TEST_SUITE_P(Contract, ClientCommands, ::testing::Values(2, 3),
-                         ::testing::PrintToStringParamName());
-
 TEST(ConsumeWithAcks, AcksForOtherNodes_AreForwardedAndAnOwnerThatIsDownIsReported) {
   Cluster cluster(3);
   ASSERT_TRUE(cluster.start());
   cluster.create_topic("t", 3);
-  // Below feature level 5, another node reports an acked message as a lost lease.
-  for (std::size_t i = 0; i < cluster.size(); ++i) {
-    ASSERT_TRUE(soon(
-        [&] {
-          const auto answer = cluster.node(i).client().get("/v1/cluster/features");
-          return answer &&
-                 answer->body.starts_with(cat(R"({"feature_level":)", kSupportedFeatureLevel));
-        },
-        seconds(60)));
-  }
   Http http(cluster.node(0).port());
   std::string lists[2];  // each gets one handle of every partition, and so of every node
   for (int i = 0; i < 6; ++i) {

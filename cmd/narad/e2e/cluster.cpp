@@ -191,8 +191,7 @@ bool soon(const std::function<bool()>& holds, Duration limit, Duration look_ever
 }
 
 bool knows_topic(Broker& node, const std::string& topic) {
-  auto answer = node.client().get("/v1/topics/" + topic);
-  return answer && answer->status == 200;
+  return describes_whole_topic(node.client().get("/v1/topics/" + topic));
 }
 
 std::string waiting_for(std::uint16_t port) {

@@ -226,7 +226,8 @@ TEST(ClusterHostile, SlowLorisOnBothPlanes_IsCutOffAndDisturbsNobody) {
   }
   slow_heads.all_say("GET /v1/topics HTTP/1.1\r\nX-Slow: ");
   slow_bodies.all_say(
-      "POST /v1/topics/orders/produce HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n");
+      "POST /v1/topics/orders/produce HTTP/1.1\r\nHost: x\r\nX-Narad-Client: e2e\r\n"
+      "Content-Length: 100000\r\n\r\n");
   slow_nodes.all_say("NR");
   // A byte now and then keeps nothing alive.
   const auto begin = Clock::now();

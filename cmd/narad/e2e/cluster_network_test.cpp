@@ -99,10 +99,7 @@ class Spread {
     ASSERT_TRUE(created);
     ASSERT_EQ(created->status, 201) << created->body;
     for (std::size_t i = 0; i < 3; ++i) {
-      ASSERT_TRUE(soon([&] {
-        auto answer = client(i)->get("/v1/topics/orders");
-        return answer && answer->status == 200;
-      }));
+      ASSERT_TRUE(soon([&] { return describes_whole_topic(client(i)->get("/v1/topics/orders")); }));
     }
   }
 

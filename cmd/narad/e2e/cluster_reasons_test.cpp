@@ -121,19 +121,18 @@ TEST(ClusterReasons, OwnerIsDown_WhoNeedsItIsToldWhetherItIsSilentOrDead) {
   }
   ASSERT_GE(partition, 0);
   Http http(cluster.node(*leader).port());
-  const auto expect_answers = [&](int of_messages, std::string_view liveness) {
+  const auto expect_answers = [&](int of_consumes, std::string_view liveness) {
     const std::string consume = cat("/v1/topics/orders/consume?partition=", partition);
     const std::string ack = cat("/v1/topics/orders/ack?receipt_handle=", partition, ":0:1");
-    for (auto answer : {http.get(consume), http.get(consume + "&offset=0"), http.post(ack)}) {
+    for (auto [answer, status] : {std::pair(http.get(consume), of_consumes),
+                                  std::pair(http.get(consume + "&offset=0"), of_consumes),
+                                  std::pair(http.post(ack), 503)}) {
       ASSERT_TRUE(answer);
-      EXPECT_EQ(answer->status, of_messages) << answer->body;
+      EXPECT_EQ(answer->status, status) << answer->body;
       EXPECT_THAT(answer->headers["content-type"], HasSubstr("text/plain"));
       EXPECT_THAT(answer->body, HasSubstr(cat("node ", Cluster::id(down))));
     }
-    const auto whole = http.get("/v1/topics/orders");
-    EXPECT_EQ(whole->status, 503);
-    EXPECT_THAT(whole->body, HasSubstr(cat("node ", Cluster::id(down))));
-    const auto partial = http.request("GET", "/v1/topics/orders", "", {{"X-Narad-Client", "test"}});
+    const auto partial = http.get("/v1/topics/orders");
     EXPECT_EQ(partial->status, 200);
     EXPECT_THAT(partial->body, HasSubstr(cat(R"("owner_liveness":")", liveness, "\"")));
     const std::string members = http.get("/v1/cluster/members?detail=true")->body;

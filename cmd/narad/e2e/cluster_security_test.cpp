@@ -2,8 +2,6 @@
 // applies on all.
 #include <gtest/gtest.h>
 
-#include <regex>
-
 #include "cmd/narad/e2e/cluster.h"
 #include "pkg/base/text.h"
 
@@ -17,14 +15,12 @@ Answer call(Broker& node, const std::string& login, const std::string& method,
   return node.client().request(method, target, body, headers).value_or(Answer{});
 }
 
-std::vector<std::string> passwords_shown(Cluster& cluster) {
-  const std::regex shown(R"(shown this once.*password[=":]+([\w-]{32}))");
+std::vector<std::string> generated_passwords(Cluster& cluster) {
   std::vector<std::string> all;
   for (std::size_t i = 0; i < cluster.size(); ++i) {
-    const std::string log = cluster.node(i).log();
-    for (std::sregex_iterator at(log.begin(), log.end(), shown), end; at != end; ++at) {
-      all.push_back(at->str(1));
-    }
+    if (cluster.node(i).log().find("first user made") == std::string::npos) continue;
+    const std::string file = cat(cluster.directory(), '/', Cluster::id(i), "/admin-password");
+    all.push_back(read_text(file).substr(0, 32));
   }
   return all;
 }
@@ -34,8 +30,8 @@ TEST(ClusterSecurity, UsersChangedThroughAFollower_CountOnEveryNode) {
   options.env["NARAD_SECURITY_ENABLED"] = "true";
   Cluster cluster(std::move(options));
   ASSERT_TRUE(cluster.start()) << cluster.why();
-  ASSERT_TRUE(soon([&] { return !passwords_shown(cluster).empty(); }));
-  const std::string root = "admin:" + passwords_shown(cluster).front();
+  ASSERT_TRUE(soon([&] { return !generated_passwords(cluster).empty(); }));
+  const std::string root = "admin:" + generated_passwords(cluster).front();
   const auto produce = [](Broker& node, const std::string& login) {
     return call(node, login, "POST", "/v1/topics/orders/produce", std::string(10'000, 'x')).status;
   };
@@ -73,7 +69,7 @@ TEST(ClusterSecurity, UsersChangedThroughAFollower_CountOnEveryNode) {
   EXPECT_TRUE(everywhere("svc:two", 403));
   ASSERT_EQ(write("DELETE", "/v1/users/svc", ""), 204);
   EXPECT_TRUE(everywhere("svc:two", 401));
-  EXPECT_EQ(passwords_shown(cluster).size(), 1u);
+  EXPECT_EQ(generated_passwords(cluster).size(), 1u);
 }
 
 }  // namespace

@@ -22,7 +22,7 @@ struct Leased {
 Leased leased_in(const std::string& body) {
   Leased leased;
   const json::value answer = json::parse(body);
-  for (const auto& message : answer.as_array()) {
+  for (const auto& message : answer.at("messages").as_array()) {
     leased.payloads.emplace_back(message.at("payload").as_string());
     leased.handles.push_back(message.at("receipt_handle"));
   }
@@ -71,8 +71,8 @@ std::vector<Record> read_all(std::uint16_t port, const std::string& topic) {
   std::vector<Record> records;
   Http http(port);
   auto info = http.get("/v1/topics/" + topic);
-  EXPECT_TRUE(info && info->status == 200);
-  if (!info || info->status != 200) return records;
+  EXPECT_TRUE(describes_whole_topic(info));
+  if (!describes_whole_topic(info)) return records;
   const json::value described = json::parse(info->body);
   for (const auto& stat : described.as_object().at("partition_stats").as_array()) {
     const auto& s = stat.as_object();
@@ -92,7 +92,7 @@ std::vector<Record> read_all(std::uint16_t port, const std::string& topic) {
       Record record;
       record.partition = static_cast<int>(partition);
       record.offset = m.at("offset").to_number<std::int64_t>();
-      record.key = std::string(m.at("key").as_string());
+      if (const json::value* key = m.if_contains("key")) record.key = std::string(key->as_string());
       auto payload = parse_base64(std::string_view(m.at("payload").as_string()));
       EXPECT_TRUE(payload);
       if (payload) record.payload = to_text(*payload);

@@ -1,5 +1,5 @@
-// Runs each difference between the API contracts (docs/http-api.md) three ways against a real
-// cluster: with contract 2, with the X-Narad-Client header, and with http.contract 3.
+// Checks the responses and the access rules of the HTTP API (docs/http-api.md) against a real
+// cluster.
 #include <gtest/gtest.h>
 
 #include <boost/json.hpp>
@@ -12,8 +12,6 @@ namespace {
 
 namespace json = boost::json;
 using namespace std::chrono_literals;
-
-enum class Way : std::uint8_t { contract_2, header, contract_3 };
 
 struct Reply : Answer {
   json::value parsed;  // null if the body is not JSON
@@ -54,23 +52,18 @@ std::pair<std::string, std::string> login_header(const std::string& user_and_pas
 // Four nodes with security. The last one is not in cluster.peers, and has a port for metrics.
 class Rig {
  public:
-  explicit Rig(Way way) : way_(way), cluster_({.env = settings(way)}) {}
-
-  static std::map<std::string, std::string> settings(Way way) {
+  static std::map<std::string, std::string> settings() {
     return {{"NARAD_SECURITY_ENABLED", "true"},
             {"NARAD_ADMIN_PASSWORD", "secret"},
             {"NARAD_TIMING_HEARTBEAT", "500ms"},
             {"NARAD_TIMING_DEAD_AFTER", "6s"},
-            {"NARAD_HTTP_MAX_CONSUME_WAIT", "200ms"},
-            {"NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT", "true"},
-            {"NARAD_HTTP_CONTRACT", way == Way::contract_3 ? "3" : "2"}};
+            {"NARAD_HTTP_MAX_CONSUME_WAIT", "200ms"}};
   }
 
   void start() {
     ASSERT_TRUE(cluster_.start()) << cluster_.why();
     ASSERT_TRUE(soon([&] { return get("/v1/users").status == 200; }, 60s, 100ms));
     ASSERT_TRUE(soon([&] { return post("/v1/cluster/moves/pause").status == 200; }));
-    ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("/feature_level") != "1"; }, 60s));
     ASSERT_EQ(post("/v1/users", R"({"username":"guest","password":"guest"})").status, 201);
   }
 
@@ -79,7 +72,7 @@ class Rig {
     metrics_port_ = ports[2];
     BrokerOptions options;
     options.addr = cat("127.0.0.1:", ports[0]);
-    options.env = settings(way_);
+    options.env = settings();
     options.env.insert({{"NARAD_NODE_ID", "n3"},
                         {"NARAD_CLUSTER_ADDR", cat("127.0.0.1:", ports[1])},
                         {"NARAD_CLUSTER_ADVERTISE_ADDR", cat("127.0.0.1:", ports[1])},
@@ -91,14 +84,15 @@ class Rig {
     return fourth_->start() && soon([&] { return member("n3").text("/status") == "alive"; });
   }
 
-  // Sends the headers that are given, and the client header if this way has it.
-  Reply send(std::uint16_t port, const std::string& method, const std::string& target,
-             const std::string& body, Http::Headers headers) const {
-    if (way_ == Way::header) headers.emplace_back("X-Narad-Client", "test/1");
-    return reply_of(Http(port).request(method, target, body, headers));
+  // Sends only the headers that are given.
+  static Reply send(std::uint16_t port, const std::string& method, const std::string& target,
+                    const std::string& body, const Http::Headers& headers) {
+    Http http(port);
+    http.set_client("");
+    return reply_of(http.request(method, target, body, headers));
   }
-  Reply admin(std::uint16_t port, const std::string& method, const std::string& target,
-              const std::string& body = "") const {
+  static Reply admin(std::uint16_t port, const std::string& method, const std::string& target,
+                     const std::string& body = "") {
     return send(port, method, target, body,
                 {login_header("admin:secret"), {"Content-Type", "application/json"}});
   }
@@ -145,61 +139,49 @@ class Rig {
                                   .cwd = dir_.path()});
   }
 
-  Way way() const { return way_; }
   std::uint16_t port() { return cluster_.node(0).port(); }
   std::uint16_t metrics_port() const { return metrics_port_; }
   Broker& fourth() { return *fourth_; }
   const TempDir& dir() const { return dir_; }
 
  private:
-  Way way_;
   TempDir dir_;
-  Cluster cluster_;
+  Cluster cluster_{ClusterOptions{.env = settings()}};
   std::unique_ptr<Broker> fourth_;
   std::uint16_t metrics_port_ = 0;
 };
 
-// What the three ways must observe.
-struct Expected {
-  std::string contract_2, header, contract_3;
-};
-Expected for_all(const std::string& seen) { return {seen, seen, seen}; }
-Expected by_header(const std::string& without, const std::string& with) {
-  return {without, with, with};
-}
-Expected by_setting(const std::string& without, const std::string& with) {
-  return {without, without, with};
-}
-
 struct Row {
   const char* name;
-  Expected expected;
+  const char* expected;
   std::string (*observe)(Rig& rig);
 };
 
 std::vector<Row> message_rows() {
   return {
-      {"children", for_all("201 200"),
+      {"children", "201 200",
        [](Rig& rig) {
          const std::string parent = rig.topic("parent");
          const int made = rig.post("/v1/topics", R"({"name":"child","parent":"parent"})").status;
          return cat(made, " ", rig.get(parent + "/children").status);
        }},
-      {"produce/batch", for_all("202 2"),
+      {"produce/batch", "202 2",
        [](Rig& rig) {
          const Reply got = rig.post(rig.topic("batch") + "/produce/batch",
                                     R"({"messages":[{"payload":1},{"key":"k","payload":{}}]})");
          return cat(got.status, " ", got.at("/accepted"));
        }},
-      {"consume?max",
-       {"200 0 absent", "200 absent 0", "400 absent absent"},
+      {"consume?max", "400 200 0",
        [](Rig& rig) {
          const std::string path = rig.topic("many");
          rig.produce(path, 2);
-         const Reply got = rig.get(path + "/consume?max=2");
-         return cat(got.status, " ", got.at("/0/offset"), " ", got.at("/messages/0/offset"));
+         const std::string target = path + "/consume?max=2";
+         const int unnamed = rig.get(target).status;
+         const Reply got = Rig::send(rig.port(), "GET", target, "",
+                                     {login_header("admin:secret"), {"X-Narad-Client", "test/1"}});
+         return cat(unnamed, " ", got.status, " ", got.at("/messages/0/offset"));
        }},
-      {"ack with receipt_handles", for_all("200 204 400"),
+      {"ack with receipt_handles", "200 204 400",
        [](Rig& rig) {
          const std::string path = rig.topic("acks");
          rig.produce(path, 1);
@@ -208,7 +190,7 @@ std::vector<Row> message_rows() {
              rig.post(path + "/ack", cat(R"({"receipt_handles":[)", handle, R"(,"x"]})"));
          return cat(got.status, " ", got.at("/results/0/status"), " ", got.at("/results/1/status"));
        }},
-      {"ack with the acked-ahead set full", for_all("204 204 204 "),
+      {"ack with the acked-ahead set full", "204 204 204 ",
        [](Rig& rig) {
          const std::string path = rig.topic("ahead", R"(,"max_acked_ahead_per_partition":1)");
          rig.produce(path, 3);
@@ -221,13 +203,13 @@ std::vector<Row> message_rows() {
          }
          return seen;
        }},
-      {"produce without a key", by_header("key-", "abse"),
+      {"produce without a key", "absent",
        [](Rig& rig) {
          const std::string path = rig.topic("keyless");
          EXPECT_EQ(rig.post(path + "/produce", "{}").status, 202);
-         return rig.consume(path).text("/key").substr(0, 4);
+         return rig.consume(path).text("/key");
        }},
-      {"a key that is not UTF-8", by_header("400", "/w== base64"),
+      {"a key that is not UTF-8", "/w== base64",
        [](Rig& rig) {
          const std::string path = rig.topic("binary");
          const int status = rig.post(path + "/produce?key=%FF", "{}").status;
@@ -235,7 +217,7 @@ std::vector<Row> message_rows() {
          const Reply got = rig.consume(path);
          return cat(got.text("/key"), " ", got.text("/key_encoding"));
        }},
-      {"such keys on produce/batch", for_all("absent /w=="),
+      {"such keys on produce/batch", "absent /w==",
        [](Rig& rig) {
          const std::string path = rig.topic("batch-keys");
          rig.post(
@@ -244,7 +226,7 @@ std::vector<Row> message_rows() {
          const std::string first = rig.consume(path).text("/key");
          return cat(first, " ", rig.consume(path).text("/key"));
        }},
-      {"X-Narad-Wait-Clamped", for_all("200ms"),
+      {"X-Narad-Wait-Clamped", "200ms",
        [](Rig& rig) {
          return rig.get(rig.topic("idle") + "/consume?wait=1h").header("x-narad-wait-clamped");
        }},
@@ -253,21 +235,21 @@ std::vector<Row> message_rows() {
 
 std::vector<Row> topic_rows() {
   return {
-      {"retention_ms 0", by_header("604800000", "0"),
+      {"retention_ms 0", "0",
        [](Rig& rig) {
          return rig.get(rig.topic("zero", R"(,"retention_ms":0)")).at("/retention_ms");
        }},
-      {"retention_ms -1", for_all("0"),
+      {"retention_ms -1", "0",
        [](Rig& rig) {
          return rig.get(rig.topic("minus", R"(,"retention_ms":-1)")).at("/retention_ms");
        }},
-      {"topic fields", for_all("16 1 object ok"),
+      {"topic fields", "16 1 object ok",
        [](Rig& rig) {
          const Reply got = rig.get(rig.topic("typed", R"(,"schema":{"type":"object"})"));
          return cat(got.text("/id").size(), " ", got.at("/schema_version"), " ",
                     got.text("/schema/type"), " ", got.text("/partition_stats/0/status"));
        }},
-      {"schema history and base version", for_all("409 200 2"),
+      {"schema history and base version", "409 200 2",
        [](Rig& rig) {
          const std::string path = rig.topic("versions", R"(,"schema":{"type":"integer"})");
          const auto patch = [&](int base) {
@@ -280,7 +262,7 @@ std::vector<Row> topic_rows() {
          const int current = patch(1);
          return cat(stale, " ", current, " ", rig.get(path + "/schema").at("/versions/1/version"));
        }},
-      {"narrowing a nested schema", by_header("200", "400"),
+      {"narrowing a nested schema", "400",
        [](Rig& rig) {
          const auto schema = [](int most) {
            return cat(R"("schema":{"properties":{"a":{"properties":{"b":{"maximum":)", most,
@@ -290,12 +272,12 @@ std::vector<Row> topic_rows() {
              rig.call("PATCH", rig.topic("nested", "," + schema(9)), cat("{", schema(5), "}"))
                  .status);
        }},
-      {"format", by_header("202", "400"),
+      {"format", "400",
        [](Rig& rig) {
          const std::string path = rig.topic("formats", R"(,"schema":{"format":"uuid"})");
          return cat(rig.post(path + "/produce", R"("no uuid")").status);
        }},
-      {"new names", by_header("201 201", "400 409"),
+      {"new names", "400 409",
        [](Rig& rig) {
          rig.topic("twin");
          const int long_name =
@@ -307,43 +289,43 @@ std::vector<Row> topic_rows() {
 
 std::vector<Row> access_rows() {
   return {
-      {"reading topics and the cluster", by_setting("200 200", "403 403"),
+      {"reading topics and the cluster", "403 403",
        [](Rig& rig) {
          const auto as_guest = [&](const std::string& target) {
-           return rig.send(rig.port(), "GET", target, "", {login_header("guest:guest")}).status;
+           return Rig::send(rig.port(), "GET", target, "", {login_header("guest:guest")}).status;
          };
          return cat(as_guest(rig.topic("private")), " ", as_guest("/v1/cluster/members"));
        }},
-      {"content type", by_setting("202", "415"),
+      {"content type", "415",
        [](Rig& rig) {
          const Http::Headers headers = {login_header("admin:secret"),
                                         {"Content-Type", "text/plain"}};
          return cat(
-             rig.send(rig.port(), "POST", rig.topic("form") + "/produce", "x", headers).status);
+             Rig::send(rig.port(), "POST", rig.topic("form") + "/produce", "x", headers).status);
        }},
-      {"/metrics without a login", by_setting("200", "401"),
-       [](Rig& rig) { return cat(rig.send(rig.port(), "GET", "/metrics", "", {}).status); }},
-      {"configuration keys", for_all("0"),
+      {"/metrics without a login", "401",
+       [](Rig& rig) { return cat(Rig::send(rig.port(), "GET", "/metrics", "", {}).status); }},
+      {"configuration keys", "0",
        [](Rig& rig) {
          write_text(rig.dir() / "all.json",
-                    cat(R"({"http":{"contract":)", rig.way() == Way::contract_3 ? 3 : 2, R"(,
+                    R"({"http":{"contract":3,
            "metrics_addr":"127.0.0.1:9100","metrics_unauthenticated":true,"max_connections":0,
            "max_consume_in_flight_per_identity":8,"max_produce_in_flight_per_identity":8},
            "cluster":{"advertise_addr":"n4:7943","raft_snapshot_threshold":1,
            "raft_snapshot_interval":"5s","raft_trailing_logs":1},
            "storage":{"consumer_offset_commit_interval_ms":100,"cold_retention_walk_ms":0,
            "ingress_wal_prealloc":true},"security":{"allow_plaintext_raft":true,
-           "allow_insecure_cluster":true,"allow_legacy_cluster_auth":true}})"));
+           "allow_insecure_cluster":true,"allow_legacy_cluster_auth":true}})");
          return cat(rig.cli({"config", "check", "--config", "all.json"}).exit.code);
        }},
-      {"CLI flags", for_all("0 0 0"),
+      {"CLI flags", "0 0 0",
        [](Rig& rig) {
          const int added =
              rig.cli({"topic", "add", "flags", "--schema", R"({"type":"object"})"}).exit.code;
          return cat(added, " ", rig.cli({"topic", "schema", "flags", "--current"}).exit.code, " ",
                     rig.cli({"cluster", "members", "--detail"}).exit.code);
        }},
-      {"metrics", for_all("found"),
+      {"metrics", "found",
        [](Rig& rig) {
          const auto exported = [&] {
            return rig.get("/metrics").body.find("\nnarad_raft_voters 3\n") != std::string::npos;
@@ -356,26 +338,26 @@ std::vector<Row> access_rows() {
 // These rows follow the fourth node from its start to its death, so their order matters.
 std::vector<Row> cluster_rows() {
   return {
-      {"a node that is not in cluster.peers", for_all("joined"),
+      {"a node that is not in cluster.peers", "joined",
        [](Rig& rig) { return cat(rig.add_fourth_node() ? "joined" : rig.fourth().why()); }},
-      {"the port for metrics", for_all("200 200 200 404 404"),
+      {"the port for metrics", "200 200 200 404 404",
        [](Rig& rig) {
          std::string seen;
          for (const char* path : {"/metrics", "/healthz", "/readyz", "/v1/topics"}) {
-           seen += cat(rig.send(rig.metrics_port(), "GET", path, "", {}).status, " ");
+           seen += cat(Rig::send(rig.metrics_port(), "GET", path, "", {}).status, " ");
          }
-         return cat(seen, rig.admin(rig.fourth().port(), "GET", "/metrics").status);
+         return cat(seen, Rig::admin(rig.fourth().port(), "GET", "/metrics").status);
        }},
-      {"forget", for_all("409 404"),
+      {"forget", "409 404",
        [](Rig& rig) {
          return cat(rig.post("/v1/cluster/members/n3/forget").status, " ",
                     rig.post("/v1/cluster/members/nobody/forget").status);
        }},
-      {"member fields", for_all("all"),
+      {"member fields", "all",
        [](Rig& rig) {
          return rig.member("n3").has("", {"role", "voter", "leader", "heartbeat_age_seconds"});
        }},
-      {"abort", for_all("202 all"),
+      {"abort", "202 all",
        [](Rig& rig) {
          const std::string path = rig.topic("lost");
          EXPECT_EQ(
@@ -389,34 +371,34 @@ std::vector<Row> cluster_rows() {
          const Reply got = rig.post("/v1/cluster/moves/lost/0/abort");
          return cat(got.status, " ", got.has("", {"note", "move/from", "move/to_status"}));
        }},
-      {"dry run", for_all("all"),
+      {"dry run", "all",
        [](Rig& rig) {
          return rig.post("/v1/cluster/members/n3/decommission?dry_run=true")
              .has("",
                   {"member", "would_decommission", "voter", "owned_partitions", "inbound_moves"});
        }},
-      {"produce on a draining node", for_all("503 1"),
+      {"produce on a draining node", "503 1",
        [](Rig& rig) {
          EXPECT_EQ(rig.post("/v1/cluster/members/n3/decommission").status / 100, 2);
          Reply got;
          soon([&] {
-           got = rig.admin(rig.fourth().port(), "POST", "/v1/topics/idle/produce", "x");
+           got = Rig::admin(rig.fourth().port(), "POST", "/v1/topics/idle/produce", "x");
            return got.status != 202;
          });
          return cat(got.status, " ", got.header("retry-after"));
        }},
-      {"refusals", for_all("409 all"),
+      {"refusals", "409 all",
        [](Rig& rig) {
          const Reply got = rig.post("/v1/cluster/members/n1/decommission");
          return cat(got.status, " ", got.has("/reasons/0", {"rule", "detail", "code", "message"}));
        }},
-      {"cancelling a decommission with dry_run", for_all("400 true"),
+      {"cancelling a decommission with dry_run", "400 true",
        [](Rig& rig) {
          const int status =
              rig.call("DELETE", "/v1/cluster/members/n3/decommission?dry_run=true").status;
          return cat(status, " ", rig.member("n3").at("/draining"));
        }},
-      {"a topic with an owner down", by_header("503 absent absent", "200 true owner_unavailable"),
+      {"a topic with an owner down", "200 true owner_unavailable",
        [](Rig& rig) {
          EXPECT_EQ(
              rig.post("/v1/cluster/moves", R"({"topic":"lost","partition":0,"to":"n0"})").status,
@@ -427,7 +409,7 @@ std::vector<Row> cluster_rows() {
          return cat(got.status, " ", got.at("/partial"), " ",
                     got.text("/partition_stats/0/status"));
        }},
-      {"blocked", by_header(R"(["source_dead"])", R"("source_dead")"),
+      {"blocked", R"("source_dead")",
        [](Rig& rig) {
          std::string blocked;
          soon(
@@ -438,7 +420,7 @@ std::vector<Row> cluster_rows() {
              60s, 100ms);
          return blocked;
        }},
-      {"decommission_blocked", by_header(R"("dead_owner")", R"("code":"owner_dead")"),
+      {"decommission_blocked", R"("code":"owner_dead")",
        [](Rig& rig) {
          std::string seen;
          soon(
@@ -455,48 +437,15 @@ std::vector<Row> cluster_rows() {
   };
 }
 
-class Contracts : public ::testing::TestWithParam<Way> {};
-
-TEST_P(Contracts, EachDifference_IsAsDocumented) {
-  Rig rig(GetParam());
+TEST(Contract, EachRule_IsAsDocumented) {
+  Rig rig;
   ASSERT_NO_FATAL_FAILURE(rig.start());
   for (const auto& rows : {message_rows(), topic_rows(), access_rows(), cluster_rows()}) {
     for (const Row& row : rows) {
       SCOPED_TRACE(row.name);
-      const Expected& expected = row.expected;
-      EXPECT_EQ(row.observe(rig), GetParam() == Way::contract_2 ? expected.contract_2
-                                  : GetParam() == Way::header   ? expected.header
-                                                                : expected.contract_3);
+      EXPECT_EQ(row.observe(rig), row.expected);
     }
   }
-}
-
-INSTANTIATE_TEST_SUITE_P(All, Contracts,
-                         ::testing::Values(Way::contract_2, Way::header, Way::contract_3),
-                         [](const auto& info) {
-                           return info.param == Way::contract_2 ? "Contract2"
-                                  : info.param == Way::header   ? "Header"
-                                                                : "Contract3";
-                         });
-
-TEST(Contract3, GeneratedPassword_IsInItsFileAndNotInTheLog) {
-  const TempDir dir;
-  BrokerOptions options;
-  options.env = {{"NARAD_SECURITY_ENABLED", "true"},
-                 {"NARAD_HTTP_CONTRACT", "3"},
-                 {"NARAD_CLUSTER_RAFT_TRAILING_LOGS", "5"}};
-  Broker broker(dir / "data", options);
-  ASSERT_TRUE(broker.start()) << broker.why();
-  ASSERT_TRUE(soon([&] { return broker.log().find("first user made") != std::string::npos; }));
-  std::string password = read_text(dir / "data/admin-password");
-  ASSERT_EQ(password.size(), 33u);
-  password.pop_back();
-  EXPECT_EQ(
-      reply_of(broker.client().request("GET", "/v1/users", "", {login_header("admin:" + password)}))
-          .status,
-      200);
-  EXPECT_EQ(broker.log().find(password), std::string::npos);
-  EXPECT_NE(broker.log().find(R"("setting":"cluster.raft_trailing_logs")"), std::string::npos);
 }
 
 }  // namespace

@@ -163,7 +163,7 @@ TEST(Sigterm, DelayedMessage_LetsOthersPassAndKeepsItsDelay) {
   for (const char* payload : {"bad", "good", "slow"}) {
     ASSERT_EQ(http.post("/v1/topics/t/produce", payload)->status, 202);
   }
-  ASSERT_EQ(http.post(lease(http, "bad", 1) + "&extend=0")->status, 204);
+  ASSERT_EQ(http.post(lease(http, "bad", 1) + "&extend=0&delay=0s")->status, 204);
   ASSERT_EQ(http.post(lease(http, "bad", 2) + "&extend=0&delay=1h")->status, 204);
   const std::string good = lease(http, "good", 1);
   const std::string slow = lease(http, "slow", 1);
@@ -237,7 +237,7 @@ TEST(Sigterm, Second_EndsTheProcessAtOnce) {
   Http slow(broker.port());
   const std::string_view head =
       "POST /v1/topics/t/produce HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n"
-      "Expect: 100-continue\r\n\r\n";
+      "X-Narad-Client: e2e\r\nExpect: 100-continue\r\n\r\n";
   ASSERT_TRUE(slow.connect());
   ASSERT_EQ(::send(slow.socket(), head.data(), head.size(), MSG_NOSIGNAL), std::ssize(head));
   ASSERT_EQ(slow.answer().value_or(Answer{}).status, 100);

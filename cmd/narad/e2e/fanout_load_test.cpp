@@ -37,8 +37,8 @@ class DelayedTraffic {
     const auto answer = http_.get("/v1/topics/later/consume?max=100");
     if (!answer || answer->status != 200) return;
     const auto now = Clock::now();
-    const json::value messages = json::parse(answer->body);
-    for (const auto& message : messages.as_array()) {
+    const json::value body = json::parse(answer->body);
+    for (const auto& message : body.at("messages").as_array()) {
       const auto number = message.at("payload").to_number<std::size_t>();
       // The parent committed the message after it was sent. Commit times are whole milliseconds.
       if (now - sent_.at(number) < kDelay - 1ms) problems_.push_back(cat(number, " came early"));

@@ -72,7 +72,6 @@ TEST_F(Honest, SegmentsOfAUsedPartitionGone_AnswersDataMissingAndStillAccepts) {
 TEST_F(Honest, LastRecordDamagedAfterItWasAcked_IsALossAndItsOffsetStaysTaken) {
   Broker broker(dir / "data");
   // The stored high watermark stays at 0, so only the acks prove that the record existed.
-  broker.env()["NARAD_TIMING_HWM_SYNC"] = "1h";
   make(broker, 3);
   const auto stored_acks = [this] {
     return read_text(partition() + "/consumer.offset") + read_text(partition() + "/consumer.acks");

@@ -108,6 +108,8 @@ bool Http::ask(const std::string& method, const std::string& target, const std::
   std::string text = method + " " + target + " HTTP/1.1\r\nHost: localhost\r\n";
   for (const auto& [name, value] : headers_) text += name + ": " + value + "\r\n";
   for (const auto& [name, value] : headers) text += name + ": " + value + "\r\n";
+  if (!client_.empty() && text.find("\r\nX-Narad-Client:") == std::string::npos)
+    text += "X-Narad-Client: " + client_ + "\r\n";
   if (!body.empty() || method != "GET")
     text += "Content-Length: " + std::to_string(body.size()) + "\r\n";
   text += "\r\n" + body;
@@ -183,6 +185,11 @@ std::string url_encode(const std::string& text) {
     }
   }
   return out;
+}
+
+bool describes_whole_topic(const std::optional<Answer>& answer) {
+  return answer && answer->status == 200 &&
+         answer->body.find(R"("partial":true)") == std::string::npos;
 }
 
 std::string text_field(const std::string& json, const std::string& name) {

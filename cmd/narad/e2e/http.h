@@ -48,6 +48,8 @@ class Http {
   void set_limit(int seconds) { limit_s_ = seconds; }
   // Sent with every request, for example a login.
   void set_headers(Headers headers) { headers_ = std::move(headers); }
+  // Sets X-Narad-Client, which every request has unless it gives its own. Empty: none is sent.
+  void set_client(std::string name) { client_ = std::move(name); }
   // From the next connection on, it uses TLS, believes any certificate, and offers to resume the
   // last session. A `version_max` of 0 allows the newest version.
   void use_tls(int version_max = 0) { tls_version_max_ = version_max; }
@@ -67,6 +69,7 @@ class Http {
   int fd_ = -1;
   std::string buffer_;
   Headers headers_;
+  std::string client_ = "e2e";
   int limit_s_ = 60;
   bool asked_head_ = false;
   std::optional<int> tls_version_max_;
@@ -75,6 +78,8 @@ class Http {
 };
 
 std::string url_encode(const std::string& text);
+// Returns whether a response describes a topic with the figures of all its partitions.
+bool describes_whole_topic(const std::optional<Answer>& answer);
 // Returns the first string field with this name in compact JSON, still escaped; empty if there is
 // none.
 std::string text_field(const std::string& json, const std::string& name);

@@ -37,6 +37,7 @@ class TlsUser {
   int call(Method method, std::string target, std::string body = "") {
     http::ClientRequest request(method, std::move(target));
     request.headers.add("Authorization", authorization_);
+    request.headers.add("X-Narad-Client", "e2e");
     request.body = std::move(body);
     return runtime_.run(send(std::move(request)));
   }

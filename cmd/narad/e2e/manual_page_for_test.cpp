@@ -136,7 +136,9 @@ Ran run_with_own_ports(std::string script, const std::map<std::string, std::stri
   const std::string port = cat(ports.back());
   // Some URLs are in single quotes, where a variable is not expanded.
   script = replaced(script, "${single}", port);
-  std::string prologue = "api() { curl -sS --fail-with-body \"$NARAD_ADDR$1\" \"${@:2}\"; }\n";
+  std::string prologue =
+      "api() { curl -sS --fail-with-body -H 'X-Narad-Client: e2e' \"$NARAD_ADDR$1\" \"${@:2}\"; "
+      "}\n";
   for (std::size_t n = 1; n <= 4; ++n) {
     prologue += cat("cluster[", n, "]=", ports[n - 1], " http[", n, "]=", ports[n + 3], "\n");
   }

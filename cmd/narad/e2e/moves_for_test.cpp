@@ -41,7 +41,7 @@ std::size_t moves_under_way(Cluster& cluster, std::size_t asked) {
 std::map<std::int64_t, std::string> owners(Cluster& cluster, std::size_t asked) {
   std::map<std::int64_t, std::string> out;
   const json::value body = ask(cluster, asked, "/v1/topics/orders");
-  if (body.is_null()) return out;
+  if (body.is_null() || body.as_object().contains("partial")) return out;
   for (const auto& stat : body.at("partition_stats").as_array()) {
     out[stat.at("index").as_int64()] = std::string(stat.at("owner_node").as_string());
   }

@@ -66,7 +66,7 @@ TEST_F(SqliteReader, AfterACrash_DoesNoHarm) {
 }
 
 // Release 0.1.0 reads formats up to 1 and 2, and refuses to start on others.
-TEST_F(SqliteReader, AtFeatureLevel2_SeesFormatsThatTheFirstReleaseRefuses) {
+TEST_F(SqliteReader, AfterAStop_SeesFormatsThatTheFirstReleaseRefuses) {
   ASSERT_TRUE(broker.terminate());
   for (const auto& [name, format] : {std::pair{"raft.1.db", "2"}, {"state.1.db", "3"}}) {
     std::string found;

@@ -40,7 +40,7 @@ struct QueueOperator {
     EXPECT_EQ(ran.exit.code, code) << ::testing::PrintToString(words) << ran.out << ran.err;
     return ran.out + ran.err;
   }
-  // Waits until the node knows the topic, and a feature level that has these routes.
+  // Waits until the node knows the topic.
   bool awaits(const std::string& topic) const {
     return soon([&] { return attempt({"topic", "consumers", topic}).exit.code == 0; });
   }
@@ -86,7 +86,9 @@ TEST(QueueControlInACluster, MessageAndConsumers_AreFoundThroughAnyNode) {
   b.does({"topic", "reschedule", "jobs", kSecondJob, "--delay", "1h", "--force"});
   EXPECT_THAT(c.does({"topic", "message", "jobs", kSecondJob}), HasSubstr("delayed until"));
 
-  const auto received = Http(sqs_port).request(
+  Http sdk(sqs_port);
+  sdk.set_client("");
+  const auto received = sdk.request(
       "POST", "/", cat(R"({"QueueUrl":"http://127.0.0.1:)", sqs_port, R"(/000000000000/jobs"})"),
       {{"X-Amz-Target", "AmazonSQS.ReceiveMessage"},
        {"Content-Type", "application/x-amz-json-1.0"},
@@ -257,7 +259,6 @@ TEST_F(QueueControl, PrioritiesAndKeys_CountOnlyInAFairTopic) {
   Http http(node_.port());
   EXPECT_THAT(admin_.does({"pub", "jobs", "last", "--priority", "5"}), HasSubstr("has no effect"));
   EXPECT_THAT(admin_.fails({"topic", "keys", "jobs"}), HasSubstr("set fair to true"));
-  // The node generates this message's key.
   EXPECT_EQ(http.post("/v1/topics/jobs/produce", "third").value().status, 202);
   admin_.does({"topic", "edit", "jobs", "--max-in-flight-per-key", "1"});
   EXPECT_EQ(http.post("/v1/topics/jobs/produce?priority=high", "x").value().status, 400);

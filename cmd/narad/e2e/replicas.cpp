@@ -20,6 +20,7 @@ boost::json::array listed(Broker& node, const std::string& target, const char* f
 std::vector<PartitionCopies> copies_of(Broker& node, const std::string& topic) {
   std::vector<PartitionCopies> partitions;
   for (const auto& stats : listed(node, "/v1/topics/" + topic, "partition_stats")) {
+    if (stats.at("status") != "ok") return {};
     PartitionCopies& copies = partitions.emplace_back();
     copies.owner = std::string(stats.at("owner_node").as_string());
     copies.owner_epoch = stats.at("owner_epoch").to_number<std::uint64_t>();
@@ -32,9 +33,8 @@ std::vector<PartitionCopies> copies_of(Broker& node, const std::string& topic) {
 
 Result<void> create_with_copies(Cluster& cluster, const std::string& topic, std::size_t copies,
                                 const std::string& fields) {
-  // A release without replication refuses the field.
-  const std::string factor = copies == 1 ? "" : cat(R"("replication_factor":)", copies, ",");
-  const std::string request = cat(R"({"name":")", topic, "\",", factor, fields, "}");
+  const std::string request =
+      cat(R"({"name":")", topic, R"(","replication_factor":)", copies, ',', fields, "}");
   Answer answer;
   const auto created = [&] {
     answer = cluster.node(0).client().post("/v1/topics", request).value_or(Answer{});

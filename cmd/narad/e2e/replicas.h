@@ -18,8 +18,8 @@ struct PartitionCopies {
 std::vector<PartitionCopies> copies_of(Broker& node, const std::string& topic);
 
 // Creates a topic, and waits until every node knows it. `fields` are further members of the
-// request's JSON object, such as "partitions":6. Retries while a new cluster still refuses
-// replicated topics because of its feature level.
+// request's JSON object, such as "partitions":6. Retries while a new cluster still lacks
+// the members for its copies.
 Result<void> create_with_copies(Cluster& cluster, const std::string& topic, std::size_t copies,
                                 const std::string& fields);
 

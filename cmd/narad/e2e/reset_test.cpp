@@ -6,7 +6,6 @@
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
-#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -62,8 +61,6 @@ TEST(ResetPartition, DeadOwnerIsDecommissioned_ItsPartitionsAreResetOnlyIfItCanT
       .env = {{"NARAD_TIMING_HEARTBEAT", "200ms"}, {"NARAD_TIMING_DEAD_AFTER", "2s"}}});
   ASSERT_TRUE(cluster.start()) << cluster.why();
   const Broker& node = cluster.node(0);
-  const std::string level = cat(R"({"feature_level":)", kSupportedFeatureLevel);
-  ASSERT_TRUE(soon([&] { return shows(node, "/v1/cluster/features", level); }));
   ASSERT_TRUE(soon([&] { return shows(node, "/v1/cluster/members", R"("id":"n2")"); }));
   cluster.create_topic("orders", 3);
   for (const char* partition : {"0", "1", "2"}) {

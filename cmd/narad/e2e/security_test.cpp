@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "cmd/narad/e2e/broker.h"
+#include "cmd/narad/e2e/cluster.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -94,29 +95,21 @@ TEST_F(Security, NothingSaid_IsOn) {
   EXPECT_EQ(refused->body, "{\"error\":\"authentication required\"}\n");
   EXPECT_EQ(refused->headers.at("www-authenticate"), R"(Basic realm="narad", charset="UTF-8")");
   EXPECT_EQ(stranger.get("/v1/no/such/path")->status, 401);
-  for (const char* open : {"/healthz", "/readyz", "/metrics"}) {
+  EXPECT_EQ(stranger.get("/metrics")->status, 401);
+  for (const char* open : {"/healthz", "/readyz"}) {
     EXPECT_EQ(stranger.get(open)->status, 200) << open;
   }
 }
 
-TEST_F(Security, FirstStart_ShowsARandomPasswordOnceAndItLetsIn) {
+TEST_F(Security, FirstStart_WritesARandomPasswordToAFileAndNotToTheLog) {
   BrokerOptions options = secured();
   options.env.erase("NARAD_ADMIN_PASSWORD");
   Broker broker(data_, options);
   ASSERT_TRUE(broker.start()) << broker.why();
-  std::string text = broker.child().out();
-  constexpr const char* kMessage = "first user made; its password is shown this once";
-  if (text.find(kMessage) == std::string::npos) {
-    ASSERT_TRUE(broker.child().line_with(kMessage, std::chrono::seconds(20)));
-    text = broker.child().out();
-  }
-  const std::size_t at = text.find(kMessage);
-  const std::size_t begin = text.rfind('\n', at) + 1;
-  const json::object event =
-      json::parse(text.substr(begin, text.find('\n', at) - begin)).as_object();
-  EXPECT_EQ(event.at("level").as_string(), "WARN");
-  const std::string password(event.at("password").as_string());
-  EXPECT_EQ(password.size(), 32u);
+  ASSERT_TRUE(soon([&] { return broker.log().find("first user made") != std::string::npos; }));
+  std::string password = read_text(data_ + "/admin-password");
+  ASSERT_EQ(password.size(), 33u);
+  password.pop_back();
   User admin(broker, "admin", password);
   EXPECT_EQ(admin.status("GET", "/v1/users"), 200);
   ASSERT_EQ(broker.terminate()->code, 0);
@@ -125,7 +118,7 @@ TEST_F(Security, FirstStart_ShowsARandomPasswordOnceAndItLetsIn) {
   User again(broker, "admin", password);
   EXPECT_EQ(again.status("GET", "/v1/users"), 200);
   EXPECT_THAT(broker.child().out(), Not(HasSubstr("first user made")));
-  EXPECT_THAT(broker.child().out(), Not(HasSubstr(password)));
+  EXPECT_THAT(broker.log(), Not(HasSubstr(password)));
 }
 
 TEST_F(Security, Users_SurviveAKillAndTheGivenPasswordIsForTheFirstStartOnly) {

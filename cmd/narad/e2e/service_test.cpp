@@ -105,11 +105,10 @@ TEST(Service, BadConfiguration_IsAnErrorInTheJournal) {
 
 TEST(Service, ConfigCheck_WarnsOfWhatIsProbablyNotMeant) {
   const TempDir directory;
-  write_text(directory / "c.json",
-             R"({"http": {"read_timeout": 20}, "audit": {"file": "none/log"}})");
+  write_text(directory / "c.json", R"({"audit": {"file": "none/log"}})");
   const Ran checked = shell(directory, "NARAD_CLUSTER_SECRET=x $0 config check --config c.json");
   EXPECT_EQ(checked.exit.code, 0);
-  for (const char* warning : {"is only 20ns", "secret is short", "the directory none must exist"}) {
+  for (const char* warning : {"secret is short", "the directory none must exist"}) {
     EXPECT_THAT(checked.err, HasSubstr(warning));
   }
 }

@@ -96,7 +96,7 @@ TEST_F(ClusterSetup, LaterRuns_ReplaceNoFile) {
 }
 
 TEST_F(ClusterSetup, LaterRun_IsCompleteAndKeepsTheDescriptionAndTheContexts) {
-  succeeds(update({"--sqs", "--set", "http.contract=3", "--days", "2"}));
+  succeeds(update({"--sqs", "--set", "http.max_connections=3", "--days", "2"}));
   std::string contexts = read_text(dir_ / "prod/current/contexts.json");
   const std::string password = read_text(dir_ / "prod/admin-password").substr(0, 32);
   while (contexts.find(password) != contexts.npos)
@@ -107,7 +107,7 @@ TEST_F(ClusterSetup, LaterRun_IsCompleteAndKeepsTheDescriptionAndTheContexts) {
   using ::testing::AllOf, ::testing::HasSubstr, ::testing::Not;
   for (const std::string node : {"n1", "n4"}) {
     EXPECT_THAT(read_text(dir_ / "prod/current/" + node + "/narad.json"),
-                AllOf(HasSubstr(":7944"), HasSubstr(R"("contract": 3)")));
+                AllOf(HasSubstr(":7944"), HasSubstr(R"("max_connections": 3)")));
   }
   EXPECT_THAT(read_text(dir_ / "prod/current/haproxy/haproxy.cfg"),
               HasSubstr("server n4 127.0.0.3:7944"));
@@ -116,13 +116,62 @@ TEST_F(ClusterSetup, LaterRun_IsCompleteAndKeepsTheDescriptionAndTheContexts) {
               AllOf(HasSubstr(R"("n4")"), Not(HasSubstr(R"("n3")")), Not(HasSubstr(password))));
 }
 
-TEST_F(ClusterSetup, LatestDefaults_AreWrittenAsTheNumberOfThisRelease) {
-  succeeds(update({"--defaults", "latest"}));
-  const std::string version = narad({"version"}).out;  // "narad 1.2.3 (commit ...)"
-  const std::string minor = version.substr(6, version.rfind('.', version.find(" (")) - 6);
+TEST_F(ClusterSetup, NewDescription_AcceptsRetiredSettingsAndStoresNone) {
+  using ::testing::AllOf, ::testing::HasSubstr, ::testing::Not;
+  for (const std::string value : {"latest", "0.15", "0.15.0", "0.14.0"}) {
+    Words words = creation(value);
+    words.insert(words.end(), {"--defaults", value, "--set", "http.contract=3"});
+    const Ran ran = narad(words);
+    EXPECT_EQ(ran.exit.code, 0) << ran.err;
+    EXPECT_EQ(ran.err.find("warning: defaults") != std::string::npos, value == "0.14.0") << ran.err;
+    EXPECT_THAT(
+        read_text(dir_ / value + "/cluster.json") + read_text(dir_ / value + "/n1/narad.json"),
+        AllOf(Not(HasSubstr("defaults")), Not(HasSubstr("contract")),
+              HasSubstr(R"("metrics_unauthenticated": true)")));
+  }
+  Words words = creation("old");
+  words.insert(words.end(), {"--defaults", "0.13.0"});
+  changes_nothing(words, "upgrade guide");
+}
+
+TEST_F(ClusterSetup, RetiredSettingsOfAStoredDescription_ReachEveryLaterBundle) {
+  using ::testing::AllOf, ::testing::HasSubstr;
+  succeeds(update({"--defaults", "latest", "--set", "http.contract=3", "--set",
+                   "storage.ingress_wal_prealloc=true"}));
+  succeeds(update({"--renew"}));
   EXPECT_THAT(read_text(dir_ / "prod/current/n1/narad.json"),
-              ::testing::AllOf(::testing::HasSubstr(R"("defaults": ")" + minor + ".0"),
-                               ::testing::HasSubstr(R"("metrics_unauthenticated": true)")));
+              AllOf(HasSubstr(R"("defaults": "0.15.0",)"), HasSubstr(R"("contract": 3,)"),
+                    HasSubstr(R"("ingress_wal_prealloc": true)")));
+  changes_nothing(update({"--set", "http.contract=2"}), "upgrade guide");
+}
+
+TEST_F(ClusterSetup, StoredDescriptionThatAsksForTheOldApi_IsRefusedUntilItIsCorrected) {
+  succeeds(update({"--defaults", "0.15.0"}));
+  const std::string path = dir_ / "prod/current/cluster.json";
+  std::string text = read_text(path);
+  write_text(path, text.replace(text.find("0.15.0"), 6, R"(0.13.0", "http.contract=2)"));
+  changes_nothing(update({"--renew"}), "upgrade guide");
+  succeeds(update({"--defaults", "latest", "--unset", "http.contract"}));
+}
+
+TEST_F(ClusterSetup, SettingsThatARollbackNeeds_SurviveABundleWithoutThem) {
+  using ::testing::AllOf, ::testing::HasSubstr;
+  const auto has_both = AllOf(HasSubstr(R"("defaults": "0.15.0")"), HasSubstr(R"(contract": 3)"));
+  succeeds(update({"--defaults", "latest", "--set", "http.contract=3"}));
+  succeeds(install("prod/current/n1"));
+  succeeds(update({"--unset", "defaults", "--unset", "http.contract", "--set", "log.level=warn"}));
+  succeeds(install("prod/current/n1"));
+  EXPECT_THAT(read_text(config_), AllOf(has_both, HasSubstr(R"("warn")")));
+  write_text(config_, read_text(config_) + "// mine\n");
+  succeeds(install("prod/current/n1", {"--replace-config"}));
+  EXPECT_THAT(read_text(config_), AllOf(has_both, ::testing::Not(HasSubstr("// mine"))));
+}
+
+TEST_F(ClusterSetup, OwnSettingThatAsksForTheOldApi_IsNotCarriedIntoAReplacement) {
+  std::filesystem::create_directories(dir_ / "root/etc/narad");
+  write_text(config_, R"({"defaults": "0.13.0", "http": {"contract": 2}})");
+  changes_nothing(install("prod/n1"), "upgrade guide");
+  succeeds(install("prod/n1", {"--replace-config"}));
 }
 
 TEST_F(ClusterSetup, ChangedDescription_IsInstalledBesideTheOperatorsSettings) {
@@ -174,7 +223,8 @@ TEST_F(ClusterSetup, InitThatCannotWork_WritesNothing) {
   changes_nothing(update({"--add", "--node", "n1=127.0.0.9"}), "already has a node n1");
   changes_nothing(update({"--remove", "n1"}), "at least three");
   changes_nothing(update({"--set", "http.contrat=3"}), "no setting");
-  changes_nothing(update({"--set", "http.contract=three"}), "http.contract: expected");
+  changes_nothing(update({"--set", "http.max_connections=three"}),
+                  "http.max_connections: expected");
   changes_nothing(update({"--set", "sqs.addr=:1"}), "is generated");
   changes_nothing(update({"--finish-rotation"}), "no rotation");
   changes_nothing(update({"--renew", "--trusted-proxy", "lb"}), "write an IP address");

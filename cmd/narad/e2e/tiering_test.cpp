@@ -9,7 +9,6 @@
 #include "cmd/narad/e2e/cluster.h"
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/manual_page_for_test.h"
-#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 #include "pkg/env/real/test_certificates.h"
 #include "pkg/objstore/minio_for_test.h"
@@ -304,7 +303,6 @@ TEST(TieredCluster, DeadOwnerIsDecommissioned_ItsUploadedMessagesAreKept) {
     };
     return soon(shown, 60s, 50ms);
   };
-  ASSERT_TRUE(await("/v1/cluster/features", cat(R"({"feature_level":)", kSupportedFeatureLevel)));
   ASSERT_TRUE(await("/v1/cluster/members", R"("id":"n2")"));
   ASSERT_EQ(
       cli({"topic", "add", "events", "--partitions", "3", "--local-retention", "1s"}).exit.code, 0);
