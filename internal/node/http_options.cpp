@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <memory>
 
-#include "internal/core/config/defaults.h"
 #include "internal/frontend/api/http_metrics.h"
 #include "internal/frontend/api/readiness_gate.h"
 #include "internal/frontend/sqs/queue_attributes.h"
@@ -32,12 +31,9 @@ api::Options api_options(const Config& config, const NodeOptions& node) {
   options.max_batch_bytes = config.http.max_batch_bytes;
   options.trusted_origins = config.http.trusted_origins;
   options.local_hosts_only = config.http.local_hosts_only;
-  options.contract_3 = config.http.contract == 3;
-  options.defaults = config.defaults;
-  options.job_defaults = selects_job_defaults(config.defaults);
   options.metrics_on_api_port = config.http.metrics_addr.empty();
   options.metrics_unauthenticated = config.http.metrics_unauthenticated;
-  options.max_consumes_in_flight = consume_limit(config);
+  options.max_consumes_in_flight = config.http.max_consume_in_flight_per_identity;
   options.max_produces_in_flight = config.http.max_produce_in_flight_per_identity;
   return options;
 }
@@ -45,7 +41,6 @@ api::Options api_options(const Config& config, const NodeOptions& node) {
 security::Options security_options(const Config& config, const NodeOptions& node) {
   security::Options options;
   options.password_keeper = node.password_keeper;
-  options.log_password = config.http.contract != 3;
   options.enabled = config.security.enabled;
   options.admin_password = config.security.admin_password;
   options.requests_per_second = config.limits.requests_per_second;

@@ -3,11 +3,12 @@
 #include <algorithm>
 #include <functional>
 #include <limits>
+#include <map>
 #include <utility>
 
-#include "internal/core/config/defaults.h"
 #include "internal/core/config/meanings.h"
 #include "internal/core/config/names.h"
+#include "internal/core/config/retired_settings.h"
 #include "internal/core/config/validate.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/words.h"
@@ -27,7 +28,6 @@ struct Setting {
   std::function<Result<void>(std::string_view)> from_text;
   std::function<Result<void>(json::Value)> from_json;
   std::string source;  // where it was last set; empty if it has its default
-  bool is_duration = false;
 };
 
 Error wrong(std::string_view expected) {
@@ -66,9 +66,7 @@ class Schema {
  public:
   explicit Schema(Config& config) {
     auto& c = config;
-    text("defaults", "NARAD_DEFAULTS", c.defaults);
     text("http.addr", "NARAD_HTTP_ADDR", c.http.addr);
-    text("http.pprof_addr", "NARAD_HTTP_PPROF_ADDR", c.http.pprof_addr);
     duration("http.read_timeout", "NARAD_HTTP_READ_TIMEOUT", c.http.read_timeout);
     duration("http.write_timeout", "NARAD_HTTP_WRITE_TIMEOUT", c.http.write_timeout);
     duration("http.idle_timeout", "NARAD_HTTP_IDLE_TIMEOUT", c.http.idle_timeout);
@@ -82,13 +80,12 @@ class Schema {
     text("http.tls_key_file", "NARAD_HTTP_TLS_KEY_FILE", c.http.tls_key_file);
     list("http.trusted_origins", "NARAD_HTTP_TRUSTED_ORIGINS", c.http.trusted_origins);
     list("http.trusted_proxies", "NARAD_HTTP_TRUSTED_PROXIES", c.http.trusted_proxies);
-    number("http.contract", "NARAD_HTTP_CONTRACT", c.http.contract);
     text("http.metrics_addr", "NARAD_HTTP_METRICS_ADDR", c.http.metrics_addr);
     flag("http.metrics_unauthenticated", "NARAD_HTTP_METRICS_UNAUTHENTICATED",
          c.http.metrics_unauthenticated);
     number("http.max_consume_in_flight_per_identity",
            "NARAD_HTTP_MAX_CONSUME_IN_FLIGHT_PER_IDENTITY",
-           c.http.max_consume_in_flight_per_identity, consume_limit(c));
+           c.http.max_consume_in_flight_per_identity);
     number("http.max_produce_in_flight_per_identity",
            "NARAD_HTTP_MAX_PRODUCE_IN_FLIGHT_PER_IDENTITY",
            c.http.max_produce_in_flight_per_identity);
@@ -100,15 +97,10 @@ class Schema {
     text("cluster.zone", "NARAD_CLUSTER_ZONE", c.cluster.zone);
     peers("cluster.peers", "NARAD_CLUSTER_PEERS", c.cluster.peers);
     list("cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", c.cluster.initial_members);
+    list("cluster.upgrade_without", "NARAD_CLUSTER_UPGRADE_WITHOUT", c.cluster.upgrade_without);
     text("cluster.secret_file", "NARAD_CLUSTER_SECRET_FILE", c.cluster.secret_file);
     text("cluster.previous_secret_file", "NARAD_CLUSTER_PREVIOUS_SECRET_FILE",
          c.cluster.previous_secret_file);
-    number("cluster.raft_snapshot_threshold", "NARAD_CLUSTER_RAFT_SNAPSHOT_THRESHOLD",
-           c.cluster.raft_snapshot_threshold);
-    duration("cluster.raft_snapshot_interval", "NARAD_CLUSTER_RAFT_SNAPSHOT_INTERVAL",
-             c.cluster.raft_snapshot_interval);
-    number("cluster.raft_trailing_logs", "NARAD_CLUSTER_RAFT_TRAILING_LOGS",
-           c.cluster.raft_trailing_logs);
     text("storage.data_dir", "NARAD_DATA_DIR", c.storage.data_dir);
     list("storage.data_dirs", "NARAD_STORAGE_DATA_DIRS", c.storage.data_dirs);
     list("storage.lost_disks", "NARAD_STORAGE_LOST_DISKS", c.storage.lost_disks);
@@ -124,7 +116,6 @@ class Schema {
     number("storage.consumer_offset_commit_interval_ms", "",
            c.storage.consumer_offset_commit_interval_ms);
     number("storage.cold_retention_walk_ms", "", c.storage.cold_retention_walk_ms);
-    flag("storage.ingress_wal_prealloc", "", c.storage.ingress_wal_prealloc);
     number("ingress.max_backlog_bytes", "NARAD_INGRESS_MAX_BACKLOG_BYTES",
            c.ingress.max_backlog_bytes);
     number("topic.default_partitions", "NARAD_TOPIC_DEFAULT_PARTITIONS",
@@ -205,12 +196,9 @@ class Schema {
          c.security.allow_plaintext_raft);
     flag("security.allow_insecure_cluster", "NARAD_SECURITY_ALLOW_INSECURE_CLUSTER",
          c.security.allow_insecure_cluster);
-    flag("security.allow_legacy_cluster_auth", "NARAD_SECURITY_ALLOW_LEGACY_CLUSTER_AUTH",
-         c.security.allow_legacy_cluster_auth);
     text("audit.file", "NARAD_AUDIT_FILE", c.audit.file);
     duration("timing.retention_check", "NARAD_TIMING_RETENTION_CHECK", c.timing.retention_check);
     duration("timing.idle_check", "NARAD_TIMING_IDLE_CHECK", c.timing.idle_check);
-    duration("timing.hwm_sync", "NARAD_TIMING_HWM_SYNC", c.timing.hwm_sync);
     duration("timing.dispatch_retry", "NARAD_TIMING_DISPATCH_RETRY", c.timing.dispatch_retry);
     duration("timing.dispatch_grace", "NARAD_TIMING_DISPATCH_GRACE", c.timing.dispatch_grace);
     duration("timing.ingress_retry", "NARAD_TIMING_INGRESS_RETRY", c.timing.ingress_retry);
@@ -286,12 +274,7 @@ class Schema {
   }
   template <class T>
   void number(std::string_view path, std::string_view env, T& out) {
-    number(path, env, out, out);
-  }
-  // `out` may be an optional whose default depends on other settings. `value` is the one in effect.
-  template <class Out, class T>
-  void number(std::string_view path, std::string_view env, Out& out, T value) {
-    Setting& s = add(path, env, std::to_string(value));
+    Setting& s = add(path, env, std::to_string(out));
     s.from_text = [&out](std::string_view v) -> Result<void> {
       NARAD_TRY(out, narrow<T>(parse_number<std::int64_t>(v)));
       return ok();
@@ -328,7 +311,6 @@ class Schema {
   template <class T>
   void duration(std::string_view path, std::string_view env, T& out, Nanos value) {
     Setting& s = add(path, env, format_duration(value));
-    s.is_duration = true;
     s.from_text = [&out](std::string_view v) -> Result<void> {
       NARAD_TRY(out, parse_duration(v));
       return ok();
@@ -338,9 +320,10 @@ class Schema {
         NARAD_TRY(out, parse_duration(v.as_string()));
         return ok();
       }
-      const auto nanos = v.is(json::Kind::number) ? v.as_int64() : std::nullopt;
-      if (!nanos) return wrong("a duration like \"10s\", or whole nanoseconds");
-      out = Nanos(*nanos);
+      if (!v.is(json::Kind::number)) return wrong("a duration like \"10s\"");
+      if (v.raw() != "0")
+        return Error(Errc::invalid_argument, "a duration needs a unit, as in \"10s\"");
+      out = Nanos(0);
       return ok();
     };
   }
@@ -410,13 +393,6 @@ class Schema {
   std::vector<Setting> settings_;
 };
 
-bool has_no_effect(std::string_view path, const Config& config) {
-  if (path == "security.allow_plaintext_raft" || path == "security.allow_insecure_cluster") {
-    return config.http.contract != 3;
-  }
-  return is_ignored_setting(path);
-}
-
 // Applies the sources of settings to a Config, and collects every problem.
 class Loader {
  public:
@@ -429,12 +405,12 @@ class Loader {
       const auto found = input_.env.find(setting.env);
       if (found != input_.env.end()) apply_text(setting, found->second, setting.env);
     }
-    for (const auto& [path, value] : input_.flags) {
-      Setting* setting = schema_.find(path);
-      NARAD_ASSERT(setting != nullptr, path);
-      apply_text(*setting, value, "flag");
+    for (const RetiredSetting& setting : retired_settings()) {
+      const auto found = input_.env.find(std::string(setting.env));
+      if (found != input_.env.end()) retired_[&setting] = {found->second, found->first};
     }
-    apply_defaults();
+    for (const auto& [path, value] : input_.flags) apply_flag(path, value);
+    check_retired();
     config_.cluster.bootstrap = input_.bootstrap;
     config_.http.local_hosts_only = input_.dev;
     config_.cluster.secret = secret(kClusterSecret, config_.cluster.secret_file);
@@ -445,9 +421,6 @@ class Loader {
     if (config_.tiering.store.starts_with("s3://")) apply_aws_variables();
     const bool testing = input_.dev || variable("NARAD_TESTING") == "1";
     for (const Setting& setting : schema_.all()) {
-      if (!setting.source.empty() && has_no_effect(setting.path, config_)) {
-        config_.ignored.push_back(setting.path);
-      }
       if (!setting.source.empty() && setting.path.starts_with("timing.") && !testing) {
         problems_.push_back(
             cat(setting.path, ": time constants are for tests; allowed with NARAD_TESTING=1"));
@@ -470,6 +443,10 @@ class Loader {
   }
 
  private:
+  struct Given {
+    std::string value;
+    std::string source;
+  };
   struct Secret {
     std::string_view variable;
     std::string_view file_setting;
@@ -515,14 +492,15 @@ class Loader {
         if (unset || (setting->path == "storage.data_dir" && member.value.raw() == R"("")"))
           continue;
         setting->source = where();
-        if (setting->is_duration && member.value.is(json::Kind::number) &&
-            member.value.raw() != "0")
-          without_unit_.push_back(cat(setting->path, ": a duration needs a unit, as in \"10s\" (",
-                                      setting->source, ")"));
         if (auto r = setting->from_json(member.value); !r) {
           problems_.push_back(
               cat(setting->path, ": ", r.error().text(), " (", setting->source, ")"));
         }
+      } else if (const RetiredSetting* retired = find_retired_setting(path)) {
+        const json::Value v = member.value;
+        if (unset) continue;
+        retired_[retired] = {std::string(v.is(json::Kind::string) ? v.as_string() : v.raw()),
+                             where()};
       } else if (!schema_.is_section(path)) {
         problems_.push_back(
             cat("unknown key ", json::quote(path), suggest_key(path), " (", where(), ")"));
@@ -534,13 +512,24 @@ class Loader {
     }
   }
 
-  void apply_defaults() {
-    if (const auto valid = check_defaults(config_.defaults); !valid)
-      return problems_.push_back(located(cat("defaults: ", valid.error().text())));
-    if (!selects_job_defaults(config_.defaults)) return;
-    problems_.insert(problems_.end(), without_unit_.begin(), without_unit_.end());
-    Setting& contract = *schema_.find("http.contract");
-    if (contract.source.empty()) apply_text(contract, "3", cat("defaults ", config_.defaults));
+  void apply_flag(const std::string& path, const std::string& value) {
+    if (Setting* setting = schema_.find(path)) return apply_text(*setting, value, "flag");
+    const RetiredSetting* retired = find_retired_setting(path);
+    NARAD_ASSERT(retired != nullptr, path);
+    retired_[retired] = {value, "flag"};
+  }
+
+  void check_retired() {
+    for (const auto& [setting, given] : retired_) {
+      if (setting->check == nullptr) {
+        config_.ignored.emplace_back(setting->path);
+      } else if (const auto warning = setting->check(given.value); !warning) {
+        problems_.push_back(
+            cat(setting->path, ": ", warning.error().text(), " (", given.source, ")"));
+      } else if (!warning.value().empty()) {
+        config_.warnings.push_back(cat(setting->path, ": ", warning.value()));
+      }
+    }
   }
 
   void apply_text(Setting& setting, std::string_view value, std::string_view source) {
@@ -621,8 +610,8 @@ class Loader {
   Config& config_;
   Schema schema_;
   Problems problems_;
-  Problems without_unit_;                // they count only with the defaults that refuse them
-  std::vector<SettingValue> variables_;  // those that have no key in the file
+  std::map<const RetiredSetting*, Given> retired_;  // from the last source that has each
+  std::vector<SettingValue> variables_;             // those that have no key in the file
 };
 
 }  // namespace
@@ -675,11 +664,6 @@ Nanos dead_target_wait(const Config& config) {
 // node's loop is the limit.
 std::uint32_t io_threads_for(const Config& config, unsigned cores) {
   return config.http.io_threads.value_or(cores <= 2 ? 0 : std::min(cores / 2, 4U));
-}
-
-std::uint32_t consume_limit(const Config& config) {
-  return config.http.max_consume_in_flight_per_identity.value_or(config.http.contract == 3 ? 1024
-                                                                                           : 0);
 }
 
 std::vector<SettingInfo> describe_settings(Config defaults) {

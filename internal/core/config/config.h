@@ -29,10 +29,8 @@ struct ClusterPeer {
 
 // meanings.cpp describes each setting. The defaults are part of the public interface.
 struct Config {
-  std::string defaults;  // see defaults.h
   struct Http {
     std::string addr = ":7942";
-    std::string pprof_addr;  // ignored
     Nanos read_timeout = std::chrono::seconds(10);
     Nanos write_timeout = std::chrono::seconds(30);
     Nanos idle_timeout = std::chrono::seconds(60);
@@ -47,11 +45,9 @@ struct Config {
     std::vector<std::string> trusted_origins;  // web pages that may write and consume
     std::vector<std::string> trusted_proxies;  // addresses and networks whose X-Forwarded-* count
     bool local_hosts_only = false;             // --dev only: the Host header is checked
-    std::uint32_t contract = 2;                // 2 or 3
     std::string metrics_addr;                  // empty: /metrics is on `addr`
     bool metrics_unauthenticated = false;
-    // 0: no limit. Read the first through consume_limit(), which supplies the default.
-    std::optional<std::uint32_t> max_consume_in_flight_per_identity;
+    std::uint32_t max_consume_in_flight_per_identity = 1024;  // 0: no limit
     std::uint32_t max_produce_in_flight_per_identity = 0;
   } http;
   struct Sqs {
@@ -63,11 +59,9 @@ struct Config {
     std::string advertise_addr;  // what other nodes dial; empty: this node's entry in `peers`
     std::string node_id;         // empty: node.json, or the host name
     std::string zone;            // the rack or zone; empty: one of its own
-    std::uint64_t raft_snapshot_threshold = 8192;
-    Nanos raft_snapshot_interval = std::chrono::seconds(120);
-    std::uint64_t raft_trailing_logs = 10'240;
     std::vector<ClusterPeer> peers;
     std::vector<std::string> initial_members;
+    std::vector<std::string> upgrade_without;  // ids of members that will not return
     std::string secret_file;
     std::string secret;  // from NARAD_CLUSTER_SECRET or secret_file
     std::string previous_secret_file;
@@ -88,7 +82,6 @@ struct Config {
     std::uint64_t fair_memory_bytes = 256u << 20;      // for the waiting messages of fair topics
     std::int64_t consumer_offset_commit_interval_ms = 1000;
     std::int64_t cold_retention_walk_ms = 300'000;  // 0: off
-    bool ingress_wal_prealloc = false;
   } storage;
   struct Ingress {
     std::uint64_t max_backlog_bytes = 10ull << 30;
@@ -170,7 +163,6 @@ struct Config {
     std::string access_key_secret;  // from NARAD_ACCESS_KEY_SECRET or access_key_secret_file
     bool allow_plaintext_raft = false;
     bool allow_insecure_cluster = false;
-    bool allow_legacy_cluster_auth = false;
   } security;
   struct Audit {
     std::string file;
@@ -179,7 +171,6 @@ struct Config {
   struct Timing {
     Nanos retention_check = std::chrono::seconds(60);
     Nanos idle_check = std::chrono::seconds(60);
-    Nanos hwm_sync = std::chrono::seconds(5);
     Nanos dispatch_retry = std::chrono::seconds(1);
     Nanos dispatch_grace = std::chrono::seconds(3);
     Nanos ingress_retry = std::chrono::seconds(1);
@@ -195,8 +186,9 @@ struct Config {
     Nanos move_hold{0};           // a move to this node stays that long in that phase; 0: off
     std::string move_hold_phase;  // one of kMovePhases, or empty
   } timing;
-  // The settings that were given, but are only accepted for compatibility.
-  std::vector<std::string> ignored;
+  // What the operator should know about the retired settings that were given.
+  std::vector<std::string> ignored;   // the keys of those that never had an effect
+  std::vector<std::string> warnings;  // each of the form "setting: text"
 };
 
 struct ConfigInput {
@@ -219,7 +211,8 @@ struct SettingValue {
 };
 
 // Returns invalid_argument with all problems, one on each line, each beginning with "config: ".
-// On success, fills `values` if it is not null. REQUIRES: the flags name settings that exist.
+// On success, fills `values` if it is not null. REQUIRES: the flags name settings that exist or
+// are retired.
 Result<Config> load_config(const ConfigInput& input, std::vector<SettingValue>* values = nullptr);
 
 // Returns the secret in the content of `file`: its one line, without the line break.
@@ -237,9 +230,6 @@ inline constexpr std::uint32_t kIoThreadsMax = 16;
 // Returns http.io_threads, or the number that "auto" means for a process that can use `cores`.
 std::uint32_t io_threads_for(const Config& config, unsigned cores);
 
-// Returns http.max_consume_in_flight_per_identity. The default is 1,024 with contract 3, else 0.
-std::uint32_t consume_limit(const Config& config);
-
 // One setting as the help, the manual page and docs/configuration.md show it.
 struct SettingInfo {
   std::string path;
@@ -247,7 +237,7 @@ struct SettingInfo {
   std::string default_value;
   std::string meaning;
 };
-// `defaults` supplies each `default_value`.
+// `defaults` supplies each `default_value`. Retired settings are left out.
 std::vector<SettingInfo> describe_settings(Config defaults = {});
 
 }  // namespace narad

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "internal/core/config/config.h"
+#include "internal/core/config/retired_settings.h"
 #include "pkg/base/assert.h"
 
 namespace {
@@ -16,7 +17,7 @@ bool is_setting(const std::string& path) {
   for (const auto& setting : kSettings) {
     if (setting.path == path) return true;
   }
-  return false;
+  return narad::find_retired_setting(path) != nullptr;
 }
 
 void check_limits(const narad::Config& c) {
@@ -25,7 +26,7 @@ void check_limits(const narad::Config& c) {
   NARAD_ASSERT(http.read_timeout > zero && http.idle_timeout > zero && http.shutdown_grace > zero);
   NARAD_ASSERT(http.max_consume_wait >= zero && http.max_consume_wait < http.write_timeout);
   NARAD_ASSERT(http.max_consume_wait <= http.shutdown_grace);
-  NARAD_ASSERT((http.contract == 2 || http.contract == 3) && http.max_header_bytes >= 1024);
+  NARAD_ASSERT(http.max_header_bytes >= 1024);
   NARAD_ASSERT(http.max_batch_bytes >= 1u << 20 && http.max_batch_bytes <= 1u << 30);
   NARAD_ASSERT(narad::io_threads_for(c, 1024) <= 16);
   NARAD_ASSERT(c.cluster.peers.empty() || c.cluster.peers.size() >= 3);

@@ -95,9 +95,10 @@ TEST(Config, IoThreads_FollowTheCoresUnlessSet) {
       << text;
 }
 
-TEST(Config, DurationAsNanoseconds_IsTaken) {
-  EXPECT_EQ(load_config(file(R"({"http":{"idle_timeout":5000000000}})")).value().http.idle_timeout,
-            5s);
+TEST(Config, DurationWithoutAUnit_IsRefusedUnlessItIsZero) {
+  EXPECT_EQ(problem_of(file(R"({"replication":{"replace_after":0}})")), "");
+  EXPECT_THAT(problem_of(file(R"({"http":{"idle_timeout":5000000000}})")),
+              HasSubstr("http.idle_timeout: a duration needs a unit"));
 }
 
 TEST(Config, EmptyVariable_Counts) {
@@ -111,11 +112,11 @@ TEST(Config, EmptyDataDirInFile_IsIgnored) {
 }
 
 TEST(Config, TimingWithoutTesting_IsRefused) {
-  ConfigInput input = file(R"({"timing":{"hwm_sync":"50ms"}})");
-  EXPECT_NE(problem_of(input).find("timing.hwm_sync: time constants are for tests"),
+  ConfigInput input = file(R"({"timing":{"idle_check":"50ms"}})");
+  EXPECT_NE(problem_of(input).find("timing.idle_check: time constants are for tests"),
             std::string::npos);
   input.env["NARAD_TESTING"] = "1";
-  EXPECT_EQ(load_config(input).value().timing.hwm_sync, 50ms);
+  EXPECT_EQ(load_config(input).value().timing.idle_check, 50ms);
 }
 
 TEST(Config, HoldOfAMove_NamesAPhaseThatThereIs) {
@@ -144,6 +145,7 @@ ConfigInput member_of_three(const std::string& node_id) {
   ConfigInput input;
   input.env["NARAD_CLUSTER_PEERS"] = "a@h1:7943,b@h2:7943,c@h3:7943";
   input.env["NARAD_CLUSTER_SECRET"] = "s";
+  input.env["NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT"] = "true";
   input.env["NARAD_NODE_ID"] = node_id;
   return input;
 }
@@ -157,11 +159,10 @@ TEST(Config, AdvertisedAddress_ReplacesTheEntryInPeers) {
   EXPECT_NE(problem_of(input).find("to another node"), std::string::npos);
 }
 
-TEST(Config, Contract3_NeedsSecurityAndTlsUnlessAllowed) {
+TEST(Config, Cluster_NeedsSecurityAndTlsUnlessAllowed) {
   ConfigInput input = member_of_three("a");
+  input.env.erase("NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT");
   input.env["NARAD_SECURITY_ENABLED"] = "false";
-  EXPECT_TRUE(load_config(input));
-  input.env["NARAD_HTTP_CONTRACT"] = "3";
   EXPECT_NE(problem_of(input).find("security.allow_insecure_cluster"), std::string::npos);
   input.env["NARAD_SECURITY_ALLOW_INSECURE_CLUSTER"] = "true";
   EXPECT_NE(problem_of(input).find("security.allow_plaintext_raft"), std::string::npos);
@@ -170,28 +171,17 @@ TEST(Config, Contract3_NeedsSecurityAndTlsUnlessAllowed) {
   EXPECT_TRUE(load_config(input).value().ignored.empty());
 }
 
-TEST(Config, ConsumeLimit_FollowsTheContractUnlessSet) {
-  ConfigInput input;
-  EXPECT_EQ(consume_limit(load_config(input).value()), 0u);
-  input.env["NARAD_HTTP_CONTRACT"] = "3";
-  EXPECT_EQ(consume_limit(load_config(input).value()), 1024u);
-  input.env["NARAD_HTTP_MAX_CONSUME_IN_FLIGHT_PER_IDENTITY"] = "0";
-  EXPECT_EQ(consume_limit(load_config(input).value()), 0u);
-}
-
-TEST(Config, SettingsWithoutEffect_AreListedIfGiven) {
-  ConfigInput input = file(R"({"cluster":{"raft_trailing_logs":10240},"log":{"level":"warn"}})");
-  input.env["NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT"] = "true";
-  const std::vector<std::string> expected = {"cluster.raft_trailing_logs",
-                                             "security.allow_plaintext_raft"};
-  EXPECT_EQ(load_config(input).value().ignored, expected);
+TEST(Config, UpgradeWithout_IsAListOfIds) {
+  ConfigInput input = file(R"({"cluster":{"upgrade_without":["c"]}})");
+  EXPECT_THAT(load_config(input).value().cluster.upgrade_without, ::testing::ElementsAre("c"));
+  input.env["NARAD_CLUSTER_UPGRADE_WITHOUT"] = "d, e";
+  EXPECT_THAT(load_config(input).value().cluster.upgrade_without, ::testing::ElementsAre("d", "e"));
+  EXPECT_THAT(problem_of(file(R"({"cluster":{"upgrade_without":"c"}})")),
+              HasSubstr("cluster.upgrade_without: expected an array of strings"));
 }
 
 TEST(Config, Peers_AreCheckedAgainstThisNode) {
-  ConfigInput input;
-  input.env["NARAD_CLUSTER_PEERS"] = "a@h1:7943,b@h2:7943,c@h3:7943";
-  input.env["NARAD_CLUSTER_SECRET"] = "s";
-  input.env["NARAD_NODE_ID"] = "b";
+  ConfigInput input = member_of_three("b");
   auto r = load_config(input);
   ASSERT_TRUE(r) << r.error().text();
   EXPECT_EQ(r.value().cluster.peers[1].addr, "h2:7943");

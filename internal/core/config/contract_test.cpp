@@ -14,9 +14,7 @@ struct Row {
   const char* default_value;
 };
 constexpr Row kRows[] = {
-    {"defaults", "NARAD_DEFAULTS", ""},
     {"http.addr", "NARAD_HTTP_ADDR", ":7942"},
-    {"http.pprof_addr", "NARAD_HTTP_PPROF_ADDR", ""},
     {"http.read_timeout", "NARAD_HTTP_READ_TIMEOUT", "10s"},
     {"http.write_timeout", "NARAD_HTTP_WRITE_TIMEOUT", "30s"},
     {"http.idle_timeout", "NARAD_HTTP_IDLE_TIMEOUT", "1m0s"},
@@ -32,6 +30,7 @@ constexpr Row kRows[] = {
     {"cluster.node_id", "NARAD_NODE_ID", ""},
     {"cluster.peers", "NARAD_CLUSTER_PEERS", ""},
     {"cluster.initial_members", "NARAD_CLUSTER_INITIAL_MEMBERS", ""},
+    {"cluster.upgrade_without", "NARAD_CLUSTER_UPGRADE_WITHOUT", ""},
     {"cluster.secret_file", "NARAD_CLUSTER_SECRET_FILE", ""},
     {"security.admin_password_file", "NARAD_ADMIN_PASSWORD_FILE", ""},
     {"security.access_key_secret_file", "NARAD_ACCESS_KEY_SECRET_FILE", ""},
@@ -78,23 +77,18 @@ constexpr Row kRows[] = {
     {"security.cluster_tls_key_file", "NARAD_CLUSTER_TLS_KEY_FILE", ""},
     {"security.cluster_tls_ca_file", "NARAD_CLUSTER_TLS_CA_FILE", ""},
     {"audit.file", "NARAD_AUDIT_FILE", ""},
-    {"http.contract", "NARAD_HTTP_CONTRACT", "2"},
     {"http.metrics_addr", "NARAD_HTTP_METRICS_ADDR", ""},
     {"sqs.addr", "NARAD_SQS_ADDR", ""},
     {"sqs.public_url", "NARAD_SQS_PUBLIC_URL", ""},
     {"http.metrics_unauthenticated", "NARAD_HTTP_METRICS_UNAUTHENTICATED", "false"},
     {"http.max_consume_in_flight_per_identity", "NARAD_HTTP_MAX_CONSUME_IN_FLIGHT_PER_IDENTITY",
-     "0"},
+     "1024"},
     {"http.max_produce_in_flight_per_identity", "NARAD_HTTP_MAX_PRODUCE_IN_FLIGHT_PER_IDENTITY",
      "0"},
     {"cluster.advertise_addr", "NARAD_CLUSTER_ADVERTISE_ADDR", ""},
     {"cluster.zone", "NARAD_CLUSTER_ZONE", ""},
-    {"cluster.raft_snapshot_threshold", "NARAD_CLUSTER_RAFT_SNAPSHOT_THRESHOLD", "8192"},
-    {"cluster.raft_snapshot_interval", "NARAD_CLUSTER_RAFT_SNAPSHOT_INTERVAL", "2m0s"},
-    {"cluster.raft_trailing_logs", "NARAD_CLUSTER_RAFT_TRAILING_LOGS", "10240"},
     {"storage.consumer_offset_commit_interval_ms", "", "1000"},
     {"storage.cold_retention_walk_ms", "", "300000"},
-    {"storage.ingress_wal_prealloc", "", "false"},
     {"storage.padding_bytes", "NARAD_STORAGE_PADDING_BYTES", "268435456"},
     {"storage.fair_memory_bytes", "NARAD_STORAGE_FAIR_MEMORY_BYTES", "268435456"},
     {"storage.ordering_memory_bytes", "NARAD_STORAGE_ORDERING_MEMORY_BYTES", "536870912"},
@@ -117,7 +111,6 @@ constexpr Row kRows[] = {
     {"metrics.per_partition", "NARAD_METRICS_PER_PARTITION", "true"},
     {"security.allow_plaintext_raft", "NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT", "false"},
     {"security.allow_insecure_cluster", "NARAD_SECURITY_ALLOW_INSECURE_CLUSTER", "false"},
-    {"security.allow_legacy_cluster_auth", "NARAD_SECURITY_ALLOW_LEGACY_CLUSTER_AUTH", "false"},
 };
 
 TEST(ConfigContract, EveryRow_HasItsVariableAndDefault) {
@@ -150,14 +143,12 @@ struct Bound {
 };
 const std::vector<Bound> kBounds = {
     {"http.addr", {":1", "0.0.0.0:7942"}, {"", " ", ":7943"}},
-    {"http.pprof_addr", {"", ":6060"}, {}},
     {"http.read_timeout", {"1ns", "1h"}, {"0", "0s", "-1s", "10", "x", ""}},
     {"http.write_timeout", {"10001ms"}, {"10s", "0s", "-1s"}},
     {"http.idle_timeout", {"1s"}, {"0s", "-5m"}},
     {"http.shutdown_grace", {"10s"}, {"9999ms", "0s"}},
     {"http.max_consume_wait", {"0", "10s"}, {"-1ns", "10001ms", "30s"}},
     {"http.max_connections", {"0", "1"}, {"-1", "4294967296", "1.5", "1e3", " 1", ""}},
-    {"http.contract", {"2", "3"}, {"1", "4", "3.1", ""}},
     {"http.metrics_addr", {"", ":9100"}, {":7942", ":7943"}},
     {"sqs.addr", {"", ":9324"}, {":7942", ":7943"}},
     {"sqs.public_url",
@@ -271,7 +262,8 @@ TEST(ConfigContract, DefaultReplicationFactorInACluster_IsAtMostSeven) {
   ConfigInput input;
   input.env = {{"NARAD_CLUSTER_PEERS", "a@h1:7943,b@h2:7943,c@h3:7943"},
                {"NARAD_NODE_ID", "a"},
-               {"NARAD_SECURITY_ENABLED", "false"},
+               {"NARAD_CLUSTER_SECRET", "s"},
+               {"NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT", "true"},
                {"NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR", "7"}};
   EXPECT_EQ(load_config(input).value().topic.default_replication_factor, 7u);
   input.env["NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR"] = "8";
@@ -284,6 +276,8 @@ TEST(ConfigContract, Peers_NeedASecretUnlessSecurityIsOff) {
   ConfigInput input;
   input.env["NARAD_CLUSTER_PEERS"] = "a@h1:7943, b@h2:7943 ,c@h3:7943";
   input.env["NARAD_NODE_ID"] = "a";
+  input.env["NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT"] = "true";
+  input.env["NARAD_SECURITY_ALLOW_INSECURE_CLUSTER"] = "true";
   EXPECT_EQ(load_config(input).error().text(),
             "config: NARAD_CLUSTER_SECRET: required when cluster.peers is set and security is "
             "enabled; or name a file that holds the secret in cluster.secret_file");

@@ -1,7 +1,5 @@
 #include "internal/core/config/meanings.h"
 
-#include <algorithm>
-
 namespace narad {
 namespace {
 
@@ -11,12 +9,6 @@ struct Meaning {
 };
 
 constexpr Meaning kMeanings[] = {
-    {"defaults",
-     "The release whose defaults apply, such as 0.15.0. Settings that you give override them. From "
-     "0.14.0, http.contract is 3, and new topics get a backoff and free finished work after an "
-     "hour. The node then also refuses ambiguous acks, and durations without a unit. From 0.15.0, "
-     "segments stay on the disks while their objects go to a storage class that is not known to "
-     "stay readable."},
     {"http.addr",
      "Address of the HTTP API, as host:port. Without a host, the node listens on all interfaces."},
     {"http.read_timeout", "Time limit for receiving one request."},
@@ -47,20 +39,14 @@ constexpr Meaning kMeanings[] = {
     {"http.trusted_proxies",
      "Addresses and networks of reverse proxies, such as 10.0.0.9 or 10.0.1.0/24. X-Forwarded-For, "
      "X-Forwarded-Host and X-Forwarded-Prefix are used only in requests from these."},
-    {"http.contract",
-     "The API contract: 2 or 3. With 2, only requests with an X-Narad-Client header get the "
-     "answers of contract 3. With 3, every request does, and stricter access rules apply."},
     {"http.metrics_addr",
      "Address of a plain HTTP listener that serves /metrics, /healthz and /readyz without a login. "
      "If it is set, http.addr no longer serves /metrics."},
-    {"http.metrics_unauthenticated",
-     "With http.contract 3, whether http.addr serves /metrics without a login. With contract 2, "
-     "/metrics never needs a login."},
+    {"http.metrics_unauthenticated", "Whether http.addr serves /metrics without a login."},
     {"http.max_consume_in_flight_per_identity",
      "Limit on the consume requests in progress on this node for each user, or for each client "
      "address if security is off. A batch request counts as many times as its max parameter says, "
-     "and an SQS receive counts once. Above the limit, requests get 429. 0 means no limit. With "
-     "http.contract 3, the default is 1024."},
+     "and an SQS receive counts once. Above the limit, requests get 429. 0 means no limit."},
     {"http.max_produce_in_flight_per_identity",
      "Like http.max_consume_in_flight_per_identity, but for produce requests. A batch counts as "
      "its number of messages."},
@@ -90,6 +76,10 @@ constexpr Meaning kMeanings[] = {
     {"cluster.initial_members",
      "Ids of the peers that may bootstrap a new cluster. Other nodes only join an existing one. "
      "Empty means all peers."},
+    {"cluster.upgrade_without",
+     "Members that will not return, for the first start after an upgrade from a feature level "
+     "below 14. The other members then raise the level without waiting for them. It has no effect "
+     "at a later level."},
     {"cluster.secret_file", "File that holds the cluster secret, instead of NARAD_CLUSTER_SECRET."},
     {"cluster.previous_secret_file",
      "File that holds a second cluster secret, instead of NARAD_CLUSTER_PREVIOUS_SECRET. The node "
@@ -263,12 +253,8 @@ constexpr Meaning kMeanings[] = {
      "PEM certificate chain for TLS between nodes. Set all three cluster_tls files or none."},
     {"security.cluster_tls_key_file", "PEM private key for security.cluster_tls_cert_file."},
     {"security.cluster_tls_ca_file", "PEM file of the CA certificates that verify other nodes."},
-    {"security.allow_plaintext_raft",
-     "With http.contract 3, lets a cluster start without TLS between nodes. With contract 2, a "
-     "cluster does not need this setting."},
-    {"security.allow_insecure_cluster",
-     "With http.contract 3, lets a cluster start with security.enabled=false. With contract 2, a "
-     "cluster does not need this setting."},
+    {"security.allow_plaintext_raft", "Lets a cluster start without TLS between nodes."},
+    {"security.allow_insecure_cluster", "Lets a cluster start with security.enabled=false."},
     {"audit.file",
      "File that receives one JSON line for each administrative change. SIGHUP reopens it. Empty "
      "disables the audit log."},
@@ -303,24 +289,9 @@ constexpr Meaning kMeanings[] = {
      "flipping."},
 };
 
-constexpr std::string_view kIgnored[] = {
-    "http.pprof_addr",
-    "cluster.raft_snapshot_threshold",
-    "cluster.raft_snapshot_interval",
-    "cluster.raft_trailing_logs",
-    "storage.ingress_wal_prealloc",
-    "security.allow_legacy_cluster_auth",
-    "timing.hwm_sync",
-};
-
 }  // namespace
 
-bool is_ignored_setting(std::string_view key) {
-  return std::ranges::find(kIgnored, key) != std::end(kIgnored);
-}
-
 std::string_view meaning_of_setting(std::string_view key) {
-  if (is_ignored_setting(key)) return "Accepted for compatibility and ignored, with a warning.";
   for (const Meaning& meaning : kMeanings) {
     if (meaning.key == key) return meaning.text;
   }

@@ -7,7 +7,4 @@ namespace narad {
 // Returns the description of the setting with this key, or an empty string if it has none.
 std::string_view meaning_of_setting(std::string_view key);
 
-// Returns whether the setting is accepted only for compatibility, and never has an effect.
-bool is_ignored_setting(std::string_view key);
-
 }  // namespace narad

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/core/config/config.h"
+#include "internal/core/config/retired_settings.h"
 
 namespace narad {
 namespace {
@@ -87,6 +88,7 @@ std::vector<UnknownVariable> unknown_variables(const std::map<std::string, std::
   std::vector<UnknownVariable> unknown;
   for (const auto& [name, value] : env) {
     if (!name.starts_with("NARAD_") || std::ranges::find(known, name) != known.end()) continue;
+    if (std::ranges::count(retired_settings(), name, &RetiredSetting::env) != 0) continue;
     const auto guessed = by_key.find(lower_case(name));
     unknown.push_back({name, guessed != by_key.end() ? guessed->second : nearest(name, known)});
   }

@@ -8,9 +8,7 @@ namespace narad {
 namespace {
 
 // An entry that ends with a dot stands for its section.
-constexpr std::string_view kSharedKeys[] = {"defaults",
-                                            "http.contract",
-                                            "http.max_consume_wait",
+constexpr std::string_view kSharedKeys[] = {"http.max_consume_wait",
                                             "http.max_batch_bytes",
                                             "http.trusted_origins",
                                             "http.trusted_proxies",

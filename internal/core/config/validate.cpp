@@ -129,19 +129,16 @@ void validate_sqs(const Config& c, Problems& problems) {
   }
 }
 
-void validate_contract(const Config& c, Problems& problems) {
-  if (c.http.contract != 2 && c.http.contract != 3)
-    problems.emplace_back("http.contract: use 2 or 3");
-  if (c.http.contract != 3 || c.cluster.peers.empty()) return;
+void validate_cluster_security(const Config& c, Problems& problems) {
+  if (c.cluster.peers.empty()) return;
   if (!c.security.enabled && !c.security.allow_insecure_cluster) {
     problems.emplace_back(
-        "security.enabled: a cluster with http.contract 3 requires security; turn it on, or set "
+        "security.enabled: a cluster requires security; turn it on, or set "
         "security.allow_insecure_cluster if only trusted hosts can reach the nodes");
   }
   if (c.security.cluster_tls_cert_file.empty() && !c.security.allow_plaintext_raft) {
     problems.emplace_back(
-        "security.cluster_tls_cert_file: a cluster with http.contract 3 requires TLS between "
-        "nodes; "
+        "security.cluster_tls_cert_file: a cluster requires TLS between nodes; "
         "set the three cluster_tls files, or security.allow_plaintext_raft if the network is "
         "trusted");
   }
@@ -270,11 +267,10 @@ void validate_timing(const Config& c, Problems& problems) {
     if (!holds) problems.push_back(std::move(problem));
   };
   const Nanos zero{0};
-  for (Nanos t :
-       {c.timing.retention_check, c.timing.idle_check, c.timing.hwm_sync, c.timing.dispatch_retry,
-        c.timing.dispatch_grace, c.timing.ingress_retry, c.timing.raft_tick, c.timing.heartbeat,
-        c.timing.dead_after, c.timing.join_retry, c.timing.move_tick, c.timing.freeze_ttl,
-        c.timing.tiering_check, c.timing.tiering_recheck}) {
+  for (Nanos t : {c.timing.retention_check, c.timing.idle_check, c.timing.dispatch_retry,
+                  c.timing.dispatch_grace, c.timing.ingress_retry, c.timing.raft_tick,
+                  c.timing.heartbeat, c.timing.dead_after, c.timing.join_retry, c.timing.move_tick,
+                  c.timing.freeze_ttl, c.timing.tiering_check, c.timing.tiering_recheck}) {
     require(t > zero, "timing: every duration must be above 0");
   }
   require(c.timing.move_hold >= zero, "timing.move_hold: must not be negative");
@@ -318,7 +314,7 @@ std::vector<std::string> validate(Config& c) {
   validate_peers(c, problems);
   validate_addresses(c, problems);
   validate_sqs(c, problems);
-  validate_contract(c, problems);
+  validate_cluster_security(c, problems);
   if (!c.cluster.peers.empty() && c.security.enabled) {
     require(!c.cluster.secret.empty() || !c.cluster.secret_file.empty(),
             "NARAD_CLUSTER_SECRET: required when cluster.peers is set and security is enabled; or "
