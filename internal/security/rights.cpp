@@ -60,10 +60,6 @@ Result<void> check_link_reveals_nothing(const metastore::State& state, const Cal
   return ok();
 }
 
-std::string link_maker(const Caller& caller, const metastore::State& state) {
-  return std::string(state.feature_level >= kFairQueueFeatureLevel ? name_of(caller) : "");
-}
-
 LinkStanding link_standing(const metastore::State& state, const Topic& source) {
   const bool known = !source.dead_letter_user.empty();
   const std::string& name = known ? source.dead_letter_user : source.owner;

@@ -27,8 +27,6 @@ bool may_manage(const Caller& caller, const Topic* topic);
 // read what it may not consume: in that topic, or in one that it passes messages on to.
 Result<void> check_link_reveals_nothing(const metastore::State& state, const Caller& caller,
                                         std::string_view from, std::string_view to);
-// Returns the value for RetryPatch::dead_letter_user.
-std::string link_maker(const Caller& caller, const metastore::State& state);
 
 // A user may have a dead-letter link if it may produce to the target, and the link reveals nothing.
 enum class LinkStanding : std::uint8_t {

@@ -120,7 +120,7 @@ Task<void> Security::seed_loop() {
   }
 }
 
-// Any node may propose the admin, because the leader may lack the password or run an older release.
+// Any node may propose the admin, because the leader may lack the password.
 // Nodes that race choose the same name, so the metastore accepts only one of them.
 Task<void> Security::ensure_admin() {
   for (bool warned = false;; co_await sleep_for(env_, kSeedEvery)) {
@@ -155,7 +155,7 @@ Task<void> Security::ensure_admin() {
 
 void Security::announce_root(const std::string& password) {
   if (options_.admin_password.empty()) {
-    if (options_.log_password || options_.password_keeper == nullptr) {
+    if (options_.password_keeper == nullptr) {
       // Operator: Change the [admin password](operate/security.md#users-and-grants).
       NARAD_LOG_WARN(env_.log, "first user made; its password is shown this once",
                      {"user", kRootUser}, {"password", password});

@@ -28,8 +28,7 @@ struct Options {
   std::uint64_t bytes_per_second = 0;
   std::string audit_file;                     // empty: no audit log
   PasswordKeeper* password_keeper = nullptr;  // null: a generated password is only logged
-  bool log_password = true;  // false: a generated password goes only to the keeper, if there is one
-  std::string access_key_secret = {};  // the master secret of AccessKeys
+  std::string access_key_secret = {};         // the master secret of AccessKeys
 };
 
 // Validates a configured root password, on which the API's validation has not run. If an

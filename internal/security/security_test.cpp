@@ -123,6 +123,7 @@ TEST(Seeding, GeneratedPassword_IsStoredBeforeTheUserExists) {
   ASSERT_NE(w.root(), nullptr);
   EXPECT_TRUE(verify_password(keeper.stored, w.root()->password_hash).value());
   EXPECT_EQ(keeper.announced, 1);
+  EXPECT_EQ(w.solo.machine.log().count("first user made; its password is shown this once"), 0u);
 }
 
 TEST(Seeding, AnotherNodeCreatesTheUser_DiscardsTheStoredPassword) {

@@ -146,8 +146,6 @@ std::vector<Family> narad_families() {
   add("narad_inflight_size", gauge, "Messages that are leased to consumers and not yet acked.", tp);
   add("narad_acked_ahead_size", gauge, "Acks held for messages after the oldest unacked message.",
       tp);
-  add("narad_ack_rejected_total", counter,
-      "Always 0: the acked-ahead limit stops new deliveries and never rejects an ack.", {"reason"});
   add("narad_ack_extended_total", counter, "Lease extensions granted.", {"topic"});
   add("narad_nack_total", counter, "Messages that consumers gave back with a nack.", {"topic"});
   add("narad_consumer_corrupt_skipped_total", counter, "Unreadable records skipped (lost).", tp);

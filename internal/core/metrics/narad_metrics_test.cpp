@@ -94,7 +94,6 @@ constexpr ContractRow kContract[] = {
     {"narad_oldest_unconsumed_message_age_seconds", Type::gauge, 2},
     {"narad_inflight_size", Type::gauge, 2},
     {"narad_acked_ahead_size", Type::gauge, 2},
-    {"narad_ack_rejected_total", Type::counter, 1},
     {"narad_ack_extended_total", Type::counter, 1},
     {"narad_nack_total", Type::counter, 1},
     {"narad_consumer_corrupt_skipped_total", Type::counter, 2},
@@ -118,7 +117,7 @@ constexpr ContractRow kContract[] = {
     {"narad_errors_total", Type::counter, 2},
     {"narad_boot_duration_seconds", Type::gauge, 0},
 };
-static_assert(std::size(kContract) == 49);
+static_assert(std::size(kContract) == 48);
 
 TEST(NaradMetrics, EveryRowOfTheContract_IsDeclaredWithItsTypeAndLabels) {
   Registry r;

@@ -208,10 +208,10 @@ TEST(Doctor, EveryTroubleAndAlertOfANode_IsAFinding) {
 
 TEST(Doctor, SettingsThatDiffer_AreNamedWithTheirNodes) {
   Facts facts = healthy_facts();
-  facts.members[0].settings =
-      facts.members[1].settings = {"sqs.addr=enabled", "tiering.store=s3://a", "http.contract=3"};
+  facts.members[0].settings = facts.members[1].settings = {
+      "sqs.addr=enabled", "tiering.store=s3://a", "security.enabled=true"};
   EXPECT_THAT(diagnosis(facts), ElementsAre()) << "an earlier release reports none";
-  facts.members[2].settings = {"sqs.addr=disabled", "tiering.store=", "http.contract=3"};
+  facts.members[2].settings = {"sqs.addr=disabled", "tiering.store=", "security.enabled=true"};
   EXPECT_THAT(diagnosis(facts),
               ElementsAre("! settings_differ [tiering.store is empty on n3; s3://a on n1, n2]",
                           "settings_differ [sqs.addr is disabled on n3; enabled on n1, n2]"));

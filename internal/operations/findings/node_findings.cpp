@@ -96,8 +96,8 @@ constexpr std::pair<std::string_view, Kind> kTroubleKinds[] = {
      {Severity::warning, "store_class",
       "Objects go to a storage class that is not known to stay readable.",
       "If objects of that class can be read without a restore, name the class in "
-      "tiering.ignored_rules, and restart the nodes. Otherwise remove the rule. With the defaults "
-      "of 0.15.0, the affected segments stay on the disks until then."}},
+      "tiering.ignored_rules, and restart the nodes. Otherwise remove the rule. The affected "
+      "segments stay on the disks until then."}},
     {"store read-only:",
      {Severity::warning, "store_read_only", "Nodes do not write to the object store.",
       "Unless this is a rehearsal, remove tiering.read_only and restart them."}},

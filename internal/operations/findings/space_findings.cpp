@@ -171,13 +171,6 @@ void check_held(const QueueFacts& q, Collector& out) {
           "with narad topic delete-message.",
           cat("the message at offset ", offset));
       break;
-    case HeldSpace::By::delayed:
-      add("Delayed messages keep the finished work between them from being freed.",
-          "They move aside unless they take much of that space, the disk has no room for their "
-          "copies, the topic has a deduplication window, or the clock is not trusted. Add space, "
-          "or send long delays to a topic of their own.",
-          cat("a run of delayed messages from offset ", offset));
-      break;
     case HeldSpace::By::many:
       add("Unsettled messages take so much of a log that copying them out of the way would gain "
           "too little.",

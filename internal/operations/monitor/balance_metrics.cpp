@@ -30,7 +30,7 @@ void BalanceMetrics::publish_drains(const placement::BalancerReport& report) {
   std::set<std::pair<std::string, std::string>> now;
   for (const DrainVerdict& drain : report.drains) {
     for (const DrainReason& reason : drain.reasons) {
-      const std::string_view name = contract_3_ ? reason_code(reason) : to_string(reason.rule);
+      const std::string_view name = reason_code(reason);
       if (!name.empty()) now.emplace(drain.node, std::string(name));
     }
   }

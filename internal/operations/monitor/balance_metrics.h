@@ -13,9 +13,7 @@ namespace narad::monitor {
 
 class BalanceMetrics {
  public:
-  // With `contract_3`, the reasons of a blocked decommission are named by their codes.
-  explicit BalanceMetrics(metrics::Registry& registry, bool contract_3 = false)
-      : registry_(registry), contract_3_(contract_3) {}
+  explicit BalanceMetrics(metrics::Registry& registry) : registry_(registry) {}
   // Pass an empty report if this node is not the leader.
   void publish(const placement::BalancerReport& report);
 
@@ -24,7 +22,6 @@ class BalanceMetrics {
   void publish_drains(const placement::BalancerReport& report);
 
   metrics::Registry& registry_;
-  const bool contract_3_;
   std::set<std::pair<std::string, std::string>> drains_;  // node and reason of each series
 };
 

@@ -62,14 +62,13 @@ TEST(BalanceMetrics, ColocatedChildPartitions_ReturnToZeroOnAFollower) {
 TEST(BalanceMetrics, OBS_7_DrainsThatWait_AreShownByNodeAndReason) {
   Published p;
   BalancerReport report;
-  report.drains = {
-      {"n3", true, false, 2, 0, 0, {{DrainRule::owns_partitions, "owns 2 partitions"}}}};
+  report.drains = {{"n3", true, false, 2, 0, 0, {{DrainRule::no_receiver, "nobody", true}}}};
   p.publisher.publish(report);
-  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"owns_partitions\"} 1\n"));
+  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receiver\"} 1\n"));
   report.drains[0].reasons = {{DrainRule::ingress_backlog, "holds 7 messages"}};
   p.publisher.publish(report);
-  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"owns_partitions\"} 0\n"));
-  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"ingress_backlog\"} 1\n"));
+  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receiver\"} 0\n"));
+  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"dispatch_backlog\"} 1\n"));
 }
 
 TEST(BalanceMetrics, WhatIsOverOrSeenByAnotherLeader_IsZero) {
@@ -83,7 +82,7 @@ TEST(BalanceMetrics, WhatIsOverOrSeenByAnotherLeader_IsZero) {
   EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receiver\"} 0\n"));
 }
 
-TEST(BalanceMetrics, Contract3_NamesReasonsByCodeAndSkipsNormalSteps) {
+TEST(BalanceMetrics, NormalStepsOfADrain_HaveNoSeries) {
   Published p;
   BalancerReport report;
   report.drains = {
@@ -94,7 +93,7 @@ TEST(BalanceMetrics, Contract3_NamesReasonsByCodeAndSkipsNormalSteps) {
        0,
        0,
        {{DrainRule::owns_partitions, "owns 2"}, {DrainRule::ingress_backlog, "holds 7"}}}};
-  BalanceMetrics(p.registry, true).publish(report);
+  p.publisher.publish(report);
   EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"dispatch_backlog\"} 1\n"));
   EXPECT_FALSE(p.says("owns_partitions"));
   EXPECT_FALSE(p.says("reason=\"\""));

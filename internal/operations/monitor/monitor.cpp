@@ -168,8 +168,6 @@ Monitor::Monitor(Env& env, Parts parts, Options options)
       queries_(env, data_.identity().node_id, parts.metastore, tracker_, consumers_.table(),
                parts.peers),
       tasks_(env) {
-  // Nothing increments this counter, but queries that name it expect the series.
-  parts.registry.counter("narad_ack_rejected_total", {"cap"});
   // These exist from the start, so that their first increase shows in a rate.
   for (const DataLoss kind : {DataLoss::partition_log, DataLoss::ingress_wal, DataLoss::restore}) {
     parts.publisher.losses(kind);
@@ -235,7 +233,7 @@ void Monitor::polled(const char* loop) {
 
 Task<void> Monitor::vitals_loop() {
   moves::host::MoveMetrics move_metrics(parts_.registry);
-  BalanceMetrics balance(parts_.registry, options_.contract_3);
+  BalanceMetrics balance(parts_.registry);
   ReplicaMetrics replicas(parts_.registry, data_.identity().node_id);
   ConsumerMetrics consumers(parts_.registry);
   CertificateExpiry expiry(env_, parts_.registry);

@@ -57,7 +57,6 @@ class Monitor {
   struct Options {
     bool scraped = true;         // false on a node without HTTP, which then measures less
     bool tracks_backlog = true;  // false: only open partitions have figures, without their ages
-    bool contract_3 = false;     // see BalanceMetrics
     Nanos started_at{0};         // mono clock at process start
     CertificateSource certificates;
   };
