@@ -150,7 +150,6 @@ Api::Api(Env& env, Broker& broker, operations::Admin& admin, security::Security&
           std::make_unique<Context>(env, broker, admin, security, registry, std::move(options))),
       routes_(std::move(routes)) {
   for (std::size_t i = 0; i < routes_.size(); ++i) {
-    routes_[i].right = right_under(context_->options, routes_[i].pattern, routes_[i].right);
     router_.add(routes_[i].pattern, static_cast<int>(i), routes_[i].options);
     checks_.emplace_back(routes_[i].pattern, !routes_[i].audit.empty());
   }
@@ -240,7 +239,7 @@ Task<http::Response> Api::handle(http::Request&& request) {
       if (!refusal) refusal = check_rate(security, *call, context_->env.clock.mono());
     }
   }
-  if (!refusal) refusal = check_needs_preflight(context_->options, request);
+  if (!refusal) refusal = check_needs_preflight(request);
   if (refusal) {
     route = route_in_metrics(route, *refusal);
     response = std::move(*refusal);

@@ -1,9 +1,11 @@
 #include "internal/frontend/api/api_for_test.h"
+#include "internal/core/model/feature_level.h"
 #include "internal/core/model/messages/attributes.h"
 
 namespace narad::api {
 
 FakeBroker::FakeBroker() {
+  set_level(kSupportedFeatureLevel);
   apply(metastore::RegisterMember{
       "n1", "127.0.0.1:7942", "127.0.0.1:7943", "boot", {"d1"}, UnixMillis(1)});
 }
@@ -19,6 +21,12 @@ metastore::CommandResult FakeBroker::apply(const metastore::Command& command) {
 Topic& FakeBroker::edit(const std::string& name) {
   edited_ = *view_->topics.get(name);
   return edited_.topic;
+}
+
+void FakeBroker::set_level(std::uint64_t level) {
+  auto next = std::make_shared<metastore::State>(*view_);
+  next->feature_level = level;
+  view_ = next;
 }
 
 void FakeBroker::store_row(metastore::TopicRow row) {
@@ -348,6 +356,7 @@ http::Response Fixture::call(http::Method method, std::string target, std::strin
   request.body = std::move(body);
   request.peer = std::make_shared<const Endpoint>(Endpoint{"127.0.0.1", 4242});
   for (const auto& [name, value] : headers) request.headers.add(name, value);
+  if (!client.empty()) request.headers.add("X-Narad-Client", client);
   request.match = api->router().match(method, request.path());
   return solo.run([&](Env&) { return api->handle(std::move(request)); });
 }

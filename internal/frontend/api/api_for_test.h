@@ -65,6 +65,7 @@ class FakeBroker final : public Broker, public operations::Admin {
   metastore::CommandResult apply(const metastore::Command& command);
   Topic& edit(const std::string& name);
   void store_edit() { store_row(edited_); }
+  void set_level(std::uint64_t level);  // it begins at kSupportedFeatureLevel
   void store_row(metastore::TopicRow row);
 
   // ---- Broker
@@ -184,6 +185,7 @@ struct Fixture {
        [this] { return reported(usage); }, 8}};
   std::unique_ptr<Api> api;
   std::map<std::string, std::string> headers;  // of the following requests
+  std::string client = "test";                 // their X-Narad-Client; empty: they have none
 
   explicit Fixture(Options options = {}, security::Options secured = security_off());
   ~Fixture();

@@ -51,7 +51,6 @@ struct Context {
   InFlightLimit produces{"http.max_produce_in_flight_per_identity", options.max_produces_in_flight};
   // For each topic, a counter that selects the partition of the next message without a key.
   std::map<Incarnation, std::uint64_t> keyless_turns;
-  std::uint64_t generated_keys = 0;    // since the start of the process
   std::optional<MessageIdSource> ids;  // made for the first message
 };
 

@@ -1,4 +1,4 @@
-// Tests of the topic routes under the two contracts, and of the guards of contract 3.
+// Tests of the topic routes on retention and names, and of the access rules.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -12,25 +12,19 @@ using http::Method;
 using testing::HasSubstr;
 using testing::Not;
 
-struct WithHeader : Fixture {
-  WithHeader() { headers["X-Narad-Client"] = "test"; }
+struct Creating : Fixture {
   http::Response create(const std::string& name, const std::string& more = {}) {
     return post("/v1/topics", cat(R"({"name":")", name, "\"", more, "}"));
   }
   std::int64_t retention(const std::string& name) const {
     return broker.view()->topics.find(name)->topic.retention_ms;
   }
-  void raise_level() {
-    const auto raised = broker.apply(
-        metastore::RaiseFeatureLevel{kClientsFeatureLevel, broker.view()->versions.members});
-    NARAD_ASSERT(raised.done(), raised.text);
-  }
 };
 
 // ---- topics -----------------------------------------------------------------------------------
 
-TEST(Contract3, RetentionZero_KeepsForEver) {
-  WithHeader f;
+TEST(TopicRules, RetentionZero_KeepsForEver) {
+  Creating f;
   const std::int64_t by_default = Options{}.default_retention_ms;
   f.topic("zero", R"(,"retention_ms":0)");
   f.topic("absent");
@@ -43,14 +37,10 @@ TEST(Contract3, RetentionZero_KeepsForEver) {
             400);
   ASSERT_EQ(f.patch("/v1/topics/absent", R"({"reset_retention":true})").status, 200);
   EXPECT_EQ(f.retention("absent"), by_default);
-  f.headers.clear();
-  ASSERT_EQ(f.patch("/v1/topics/zero", R"({"retention_ms":0})").status, 200);
-  EXPECT_EQ(f.retention("zero"), by_default);
 }
 
-TEST(Contract3, RetentionZeroOfAReplica_IsNotInherited) {
-  WithHeader f;
-  f.raise_level();
+TEST(TopicRules, RetentionZeroOfAReplica_IsNotInherited) {
+  Creating f;
   f.topic("orders", R"(,"retention_ms":7200000)");
   f.topic("kept", R"(,"parent":"orders","replica":true,"retention_ms":0)");
   f.topic("same", R"(,"parent":"orders","replica":true)");
@@ -58,33 +48,61 @@ TEST(Contract3, RetentionZeroOfAReplica_IsNotInherited) {
   EXPECT_EQ(f.retention("same"), 7'200'000);
 }
 
-TEST(Contract3, NewName_HasAtMost200Bytes) {
-  WithHeader f;
+TEST(TopicRules, NewName_HasAtMost200Bytes) {
+  Creating f;
   EXPECT_EQ(f.create(std::string(200, 'a')).status, 201);
   EXPECT_EQ(f.create(std::string(201, 'a')).status, 400);
-  f.headers.clear();
-  EXPECT_EQ(f.create(std::string(201, 'a')).status, 201);
 }
 
-TEST(Contract3, NameInAnotherCase_Is409AtEveryFeatureLevel) {
-  for (const bool raised : {false, true}) {
-    WithHeader f;
-    if (raised) f.raise_level();
-    f.topic("Orders");
-    const auto refused = f.create("orders");
-    EXPECT_EQ(refused.status, 409);
-    EXPECT_THAT(refused.body,
-                HasSubstr("differs only in letter case from the existing topic Orders"));
-    f.headers.clear();
-    EXPECT_EQ(f.create("orders").status, 201);
-    f.headers["X-Narad-Client"] = "test";
-    EXPECT_EQ(f.error(f.create("orders")), "topic already exists");
+// Releases before 0.16.0 could create it.
+TEST(TopicRules, StoredNameOf255Bytes_IsServedAndImported) {
+  Creating f;
+  const std::string name(255, 'a');
+  ASSERT_TRUE(f.broker.apply(creation(name, Incarnation(7))).done());
+  EXPECT_EQ(f.post(cat("/v1/topics/", name, "/produce"), "x").status, 202);
+  EXPECT_EQ(f.patch("/v1/topics/" + name, R"({"retention_ms":7200000})").status, 200);
+  Creating other;
+  const auto imported = other.post("/v1/cluster/import", f.post("/v1/cluster/export").body);
+  ASSERT_EQ(imported.status, 200) << imported.body;
+  EXPECT_EQ(other.retention(name), 7'200'000);
+}
+
+TEST(TopicRules, NameInAnotherCase_Is409) {
+  Creating f;
+  f.topic("Orders");
+  const auto refused = f.create("orders");
+  EXPECT_EQ(refused.status, 409);
+  EXPECT_THAT(refused.body,
+              HasSubstr("differs only in letter case from the existing topic Orders"));
+  ASSERT_TRUE(f.broker.apply(creation("orders", Incarnation(7))).done());
+  EXPECT_EQ(f.error(f.create("orders")), "topic already exists");
+}
+
+constexpr const char* kTwoSpellings =
+    R"({"topics":[{"name":"Orders"},{"name":"orders"},{"name":"ORDERs","parent":"orders","replica":true}]})";
+
+TEST(TopicRules, FileWithNamesThatDifferOnlyInCase_IsImportedWhole) {
+  for (const bool begun : {false, true}) {
+    Creating f;
+    if (begun) f.topic("Orders");
+    const auto imported = f.post("/v1/cluster/import", kTwoSpellings);
+    EXPECT_EQ(imported.status, 200) << imported.body;
+    EXPECT_EQ(f.broker.view()->topics.size(), 3u);
   }
 }
 
-TEST(Contract3, ChildWhoseNameIsTakenInAnotherCaseMeanwhile_Is409) {
-  WithHeader f;
-  f.raise_level();
+TEST(TopicRules, FileWithANameThatOnlyTheClusterHasInAnotherCase_IsRefused) {
+  for (const char* file : {kTwoSpellings, R"({"topics":[{"name":"orders"}]})"}) {
+    Creating f;
+    f.topic("ORDERS");
+    EXPECT_THAT(f.error(f.post("/v1/cluster/import", file)),
+                HasSubstr("differs only in letter case"));
+    EXPECT_EQ(f.broker.view()->topics.size(), 1u);
+  }
+}
+
+TEST(TopicRules, ChildWhoseNameIsTakenInAnotherCaseMeanwhile_Is409) {
+  Creating f;
   f.topic("orders");
   f.proposer.before_apply = [&] {
     ASSERT_TRUE(f.broker.apply(creation("KID", Incarnation(7))).done());
@@ -112,25 +130,19 @@ TEST(Topics, WhileEveryLiveMemberDrains_AreNeitherCreatedNorGrown) {
   EXPECT_EQ(f.patch("/v1/topics/orders", R"({"retention_ms":-1})").status, 200);
 }
 
-TEST(Contract3, OwnerIsDown_TopicIsPartialInsteadOf503) {
-  WithHeader f;
+TEST(TopicRules, OwnerIsDown_TopicIsPartial) {
+  Creating f;
   f.topic("orders");
   EXPECT_THAT(f.get("/v1/topics/orders").body, Not(HasSubstr("partial")));
   PartitionStat silent;
   silent.owner_node = "n2";
   silent.owner_liveness = "dead";
   f.broker.partial_stats = {silent};
-  f.broker.refuse_stats.emplace(Errc::owner_down, "node n2 is down");
   const auto partial = f.get("/v1/topics/orders");
   EXPECT_EQ(partial.status, 200);
   EXPECT_THAT(partial.body, HasSubstr(R"("partial":true)"));
   EXPECT_THAT(partial.body, HasSubstr(R"("status":"owner_unavailable","owner_liveness":"dead")"));
   expect_fits("TopicWithStats", partial.body);
-  f.headers.clear();
-  const auto refused = f.get("/v1/topics/orders");
-  EXPECT_EQ(refused.status, 503);
-  EXPECT_EQ(refused.headers.get("Retry-After"), "1");
-  EXPECT_THAT(f.error(refused), HasSubstr("node n2 is down"));
 }
 
 TEST(Readiness, ExpiredCertificate_IsDegradedButReady) {
@@ -143,15 +155,10 @@ TEST(Readiness, ExpiredCertificate_IsDegradedButReady) {
 
 // ---- guards -----------------------------------------------------------------------------------
 
-Options contract_3() {
-  Options options;
-  options.contract_3 = true;
-  return options;
-}
-
 // Has the topics "bills" and "orders". The user "reader" may consume "orders".
 struct Guarded : Fixture {
-  explicit Guarded(Options options = contract_3()) : Fixture(std::move(options), {}) {
+  explicit Guarded(Options options = {}) : Fixture(std::move(options), {}) {
+    client.clear();
     add("admin", {}, true);
     add("reader", {{GrantAction::consume, {"ord*"}}});
     add("owner", {});
@@ -238,7 +245,7 @@ TEST(Guards, WriteThatAFormCouldSend_Is415After401AndBefore405) {
   f.headers["Content-Type"] = "application/x-ndjson";
   EXPECT_EQ(f.post(cat(kProduce, ":batch"), R"({"value":1})").status, 202);
   f.headers["Content-Type"] = "text/plain";
-  f.headers["X-Narad-Client"] = "test";
+  f.client = "test";
   EXPECT_EQ(f.post(kProduce, "x").status, 202);
 }
 
@@ -249,7 +256,7 @@ TEST(Guards, BatchConsumeWithoutTheHeader_Is400AndLeasesNothing) {
   EXPECT_EQ(f.get("/v1/topics/orders/consume?%6dax=5").status, 400);
   EXPECT_THAT(f.broker.consumes, testing::IsEmpty());
   EXPECT_EQ(f.get("/v1/topics/orders/consume").status, 204);
-  f.headers["X-Narad-Client"] = "test";
+  f.client = "test";
   EXPECT_EQ(f.get("/v1/topics/orders/consume?max=5").status, 204);
 }
 
@@ -260,24 +267,14 @@ TEST(Guards, Metrics_NeedALoginUnlessOpenedOrMoved) {
     EXPECT_EQ(f.get(open).status, 200) << open;
   f.as("stranger");
   EXPECT_EQ(f.get("/metrics").status, 200);
-  Options options = contract_3();
+  Options options;
   options.metrics_unauthenticated = true;
   EXPECT_EQ(Guarded(options).get("/metrics").status, 200);
-  options = contract_3();
+  options = {};
   options.metrics_on_api_port = false;
   const auto moved = Guarded(options).get("/metrics");
   EXPECT_EQ(moved.status, 404);
   EXPECT_THAT(moved.body, HasSubstr("http.metrics_addr"));
-}
-
-TEST(Guards, UnderContract2_AreOffEvenWithTheHeader) {
-  Guarded f{Options{}};
-  f.headers["X-Narad-Client"] = "test";
-  EXPECT_EQ(f.get("/metrics").status, 200);
-  f.as("stranger");
-  EXPECT_EQ(f.get("/v1/topics/orders").status, 200);
-  EXPECT_EQ(f.get("/v1/cluster/members").status, 200);
-  EXPECT_THAT(f.get("/v1/topics").body, HasSubstr(R"("name":"bills")"));
 }
 
 }  // namespace

@@ -112,7 +112,7 @@ bool requires_login(const security::Security& security, const Options& options,
   if (!security.enabled()) return false;
   const std::string_view path = request.path();
   if (path != "/metrics") return !needs_no_login(path);
-  return options.contract_3 && options.metrics_on_api_port && !options.metrics_unauthenticated;
+  return options.metrics_on_api_port && !options.metrics_unauthenticated;
 }
 
 bool recall_login(security::Security& security, const http::Request& request) {
@@ -180,26 +180,19 @@ std::optional<http::Response> check_right(Right right, const http::Request& requ
   return forbidden("no right is set for this route");
 }
 
-Right right_under(const Options& options, std::string_view pattern, Right right) {
-  const bool cluster = pattern.find(" /v1/cluster/") != std::string_view::npos;
-  return options.contract_3 && cluster && right == Right::any_user ? Right::admin : right;
-}
-
-bool may_read(const Options& options, const security::Caller& caller, const Topic& topic) {
-  if (!options.contract_3 || security::may_manage(caller, &topic)) return true;
+bool may_read(const security::Caller& caller, const Topic& topic) {
+  if (security::may_manage(caller, &topic)) return true;
   return std::ranges::any_of(
       kGrantActions, [&](GrantAction action) { return security::may(caller, action, topic.name); });
 }
 
-std::optional<http::Response> check_read(const Options& options, const security::Caller& caller,
-                                         const Topic& topic) {
-  if (may_read(options, caller, topic)) return std::nullopt;
+std::optional<http::Response> check_read(const security::Caller& caller, const Topic& topic) {
+  if (may_read(caller, topic)) return std::nullopt;
   return http::error_response(403, "no grant on this topic");
 }
 
-std::optional<http::Response> check_needs_preflight(const Options& options,
-                                                    const http::Request& request) {
-  if (!options.contract_3 || has_client_header(request)) return std::nullopt;
+std::optional<http::Response> check_needs_preflight(const http::Request& request) {
+  if (has_client_header(request)) return std::nullopt;
   if (is_batch_consume(request)) {
     return http::error_response(400, "a consume with max needs an X-Narad-Client header");
   }

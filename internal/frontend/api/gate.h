@@ -66,7 +66,7 @@ std::string_view authorization_of(const http::Request& request);
 // node's replica, which may lag.
 std::string_view topic_needed(Right right, const http::Request& request);
 
-// Returns whether the request must be authenticated. Under contract 3 that includes /metrics,
+// Returns whether the request must be authenticated. That includes /metrics,
 // unless the options open it or move it to another port. May be called on an I/O thread.
 bool requires_login(const security::Security& security, const Options& options,
                     const http::Request& request);
@@ -89,23 +89,15 @@ std::optional<http::Response> check_create(const security::Caller& caller, std::
 std::optional<http::Response> check_manage(const security::Caller& caller,
                                            const metastore::State& state, std::string_view topic);
 
-// ---- The guards of contract 3. They depend on Options::contract_3 and never on a request's
-// header, which a caller could leave out. Under contract 2 they allow everything.
-
-// Returns the right that a route needs under the configured contract, given its right under
-// contract 2. Contract 3 reserves every /v1/cluster route for admins.
-Right right_under(const Options& options, std::string_view pattern, Right right);
 // Returns whether the caller may see the topic, its schema and its children: as an admin, as its
 // owner, or with any grant that matches its name.
-bool may_read(const Options& options, const security::Caller& caller, const Topic& topic);
+bool may_read(const security::Caller& caller, const Topic& topic);
 // Returns a 403 response unless may_read().
-std::optional<http::Response> check_read(const Options& options, const security::Caller& caller,
-                                         const Topic& topic);
+std::optional<http::Response> check_read(const security::Caller& caller, const Topic& topic);
 // Refuses the requests that a page of another site can make a browser send, with its remembered
 // login and without a CORS preflight: 415 for a write with a form's content type or none, and 400
 // for a batch consume. A request with the X-Narad-Client header needs a preflight, and passes.
-std::optional<http::Response> check_needs_preflight(const Options& options,
-                                                    const http::Request& request);
+std::optional<http::Response> check_needs_preflight(const http::Request& request);
 
 // Returns a 403 response with the body {"error":"forbidden: <why>"}.
 http::Response forbidden(std::string_view why);

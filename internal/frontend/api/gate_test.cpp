@@ -84,8 +84,6 @@ TEST(Restore, ProducerWhoDoesNotOwnTheTopic_IsStillChecked) {
   };
   EXPECT_EQ(status_of("producer"), 400);
   EXPECT_EQ(status_of("owner"), 202);
-  f.broker.apply(
-      metastore::RaiseFeatureLevel{kQueueFeatureLevel, f.broker.view()->versions.members});
   const auto return_one = [&](const std::string& user) {
     f.as(user);
     return f.post("/v1/topics/orders/produce:batch", R"({"value":{},"returned":true})").status;
@@ -110,11 +108,11 @@ TEST(Login, HealthAndMetrics_NeedNoneAndIgnoreWhatIsSent) {
   Secured f;
   for (const char* header : {"", "garbled", "Basic YWRtaW46bm8="}) {
     f.headers["Authorization"] = header;
-    for (const char* path : {"/healthz", "/readyz", "/metrics", "/healthz?x=1"}) {
+    for (const char* path : {"/healthz", "/readyz", "/healthz?x=1"}) {
       EXPECT_EQ(f.get(path).status, 200) << path << header;
     }
     for (const char* path : {"/healthz/", "//healthz", "/healthzz", "/Healthz", "/%68ealthz",
-                             "/metrics/x", "/", "/v1/openapi.json"}) {
+                             "/metrics", "/metrics/x", "/", "/v1/openapi.json"}) {
       EXPECT_EQ(f.get(path).status, 401) << path << header;
     }
   }
@@ -174,6 +172,7 @@ TEST(Login, TooManyWaitingChecks_CountAsAServerErrorOfTheRoute) {
 TEST(Login, Refusals_CountAsUnmatched) {
   Secured f;
   f.get("/v1/topics");
+  f.as("admin");
   const std::string metrics = f.get("/metrics").body;
   EXPECT_NE(
       metrics.find(R"(narad_http_requests_total{route="unmatched",method="GET",status="401"} 1)"),
@@ -228,19 +227,20 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
   };
   const std::set<std::string> everybody{"none",    "producer", "consumer",
                                         "creator", "owner",    "elsewhere"};
+  const std::set<std::string> readers{"producer", "consumer", "owner"};
   const std::vector<Case> cases{
       {"POST /v1/topics", "/v1/topics", R"({"name":"orders-new"})", {"creator"}},
       {"GET /v1/topics", "/v1/topics", "", everybody},
       {"GET /v1/backlog", "/v1/backlog", "", everybody},
-      {"GET /v1/topics/{topic}", "/v1/topics/orders", "", everybody},
+      {"GET /v1/topics/{topic}", "/v1/topics/orders", "", readers},
       {"PATCH /v1/topics/{topic}", "/v1/topics/orders", R"({"retention_ms":-1})", {"owner"}},
       {"DELETE /v1/topics/{topic}", "/v1/topics/orders", "", {"owner"}},
       {"POST /v1/topics/{topic}/children",
        "/v1/topics/orders/children",
        R"({"child":"c"})",
        {"owner"}},
-      {"GET /v1/topics/{topic}/schema", "/v1/topics/orders/schema", "", everybody},
-      {"GET /v1/topics/{topic}/children", "/v1/topics/orders/children", "", everybody},
+      {"GET /v1/topics/{topic}/schema", "/v1/topics/orders/schema", "", readers},
+      {"GET /v1/topics/{topic}/children", "/v1/topics/orders/children", "", readers},
       {"DELETE /v1/topics/{topic}/children/{child}",
        "/v1/topics/orders/children/orders",
        "",
@@ -295,15 +295,14 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
       {"POST /v1/users/{username}/keys", "/v1/users/none/keys", "", {"none"}},
       {"GET /v1/users/{username}/keys", "/v1/users/none/keys", "", {"none"}},
       {"DELETE /v1/users/{username}/keys/{id}", "/v1/users/none/keys/K", "", {"none"}},
-      {"GET /v1/cluster/members", "/v1/cluster/members", "", everybody},
+      {"GET /v1/cluster/members", "/v1/cluster/members", "", {}},
       {"POST /v1/cluster/members/{id}/decommission", "/v1/cluster/members/n1/decommission", "", {}},
       {"DELETE /v1/cluster/members/{id}/decommission",
        "/v1/cluster/members/n1/decommission",
        "",
        {}},
       {"POST /v1/cluster/members/{id}/forget", "/v1/cluster/members/n9/forget", "", {}},
-      {"GET /v1/cluster/members/{id}/safe-to-stop", "/v1/cluster/members/n1/safe-to-stop", "",
-       everybody},
+      {"GET /v1/cluster/members/{id}/safe-to-stop", "/v1/cluster/members/n1/safe-to-stop", "", {}},
       {"POST /v1/cluster/members/{id}/safe-to-stop", "/v1/cluster/members/n1/safe-to-stop", "", {}},
       {"DELETE /v1/cluster/members/{id}/safe-to-stop",
        "/v1/cluster/members/n1/safe-to-stop",
@@ -332,8 +331,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        "/v1/cluster/members/n1/reset-partitions",
        "",
        {}},
-      {"GET /v1/cluster/explain/{topic}/{partition}", "/v1/cluster/explain/orders/0", "",
-       everybody},
+      {"GET /v1/cluster/explain/{topic}/{partition}", "/v1/cluster/explain/orders/0", "", {}},
       {"POST /v1/cluster/moves/{topic}/{partition}/pause",
        "/v1/cluster/moves/orders/0/pause",
        "",
@@ -344,22 +342,22 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        {}},
       {"POST /v1/cluster/moves/pause", "/v1/cluster/moves/pause", "", {}},
       {"POST /v1/cluster/moves/resume", "/v1/cluster/moves/resume", "", {}},
-      {"GET /v1/cluster/layout", "/v1/cluster/layout", "", everybody},
-      {"GET /v1/cluster/plans", "/v1/cluster/plans", "", everybody},
+      {"GET /v1/cluster/layout", "/v1/cluster/layout", "", {}},
+      {"GET /v1/cluster/plans", "/v1/cluster/plans", "", {}},
       {"POST /v1/cluster/plans", "/v1/cluster/plans", "", {}},
-      {"POST /v1/cluster/plans/check", "/v1/cluster/plans/check", "", everybody},
-      {"POST /v1/cluster/plans/verify", "/v1/cluster/plans/verify", "", everybody},
+      {"POST /v1/cluster/plans/check", "/v1/cluster/plans/check", "", {}},
+      {"POST /v1/cluster/plans/verify", "/v1/cluster/plans/verify", "", {}},
       {"POST /v1/cluster/plans/cancel", "/v1/cluster/plans/cancel", "", {}},
-      {"GET /v1/cluster/plans/{id}", "/v1/cluster/plans/7", "", everybody},
-      {"GET /v1/cluster/plans/{id}/verify", "/v1/cluster/plans/7/verify", "", everybody},
-      {"GET /v1/cluster/plans/{id}/revert", "/v1/cluster/plans/7/revert", "", everybody},
+      {"GET /v1/cluster/plans/{id}", "/v1/cluster/plans/7", "", {}},
+      {"GET /v1/cluster/plans/{id}/verify", "/v1/cluster/plans/7/verify", "", {}},
+      {"GET /v1/cluster/plans/{id}/revert", "/v1/cluster/plans/7/revert", "", {}},
       {"POST /v1/cluster/plans/{id}/cancel", "/v1/cluster/plans/7/cancel", "", {}},
       {"POST /v1/cluster/pins", "/v1/cluster/pins", "", {}},
       {"POST /v1/cluster/pins/remove", "/v1/cluster/pins/remove", "", {}},
-      {"GET /v1/cluster/throttle", "/v1/cluster/throttle", "", everybody},
+      {"GET /v1/cluster/throttle", "/v1/cluster/throttle", "", {}},
       {"PUT /v1/cluster/throttle", "/v1/cluster/throttle", R"({"max_bytes_per_second":0})", {}},
       {"DELETE /v1/cluster/throttle", "/v1/cluster/throttle", "", {}},
-      {"GET /v1/cluster/disks", "/v1/cluster/disks", "", everybody},
+      {"GET /v1/cluster/disks", "/v1/cluster/disks", "", {}},
       {"POST /v1/cluster/members/{id}/disks/drain",
        "/v1/cluster/members/n1/disks/drain?disk=x",
        "",
@@ -368,7 +366,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        "/v1/cluster/members/n1/disks/drain?disk=x",
        "",
        {}},
-      {"GET /v1/cluster/quarantine", "/v1/cluster/quarantine", "", everybody},
+      {"GET /v1/cluster/quarantine", "/v1/cluster/quarantine", "", {}},
       {"POST /v1/cluster/members/{id}/quarantine/salvage",
        "/v1/cluster/members/n1/quarantine/salvage?path=x",
        "",
@@ -377,9 +375,9 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        "/v1/cluster/members/n1/quarantine/remove?path=x",
        "",
        {}},
-      {"GET /v1/cluster/features", "/v1/cluster/features", "", everybody},
+      {"GET /v1/cluster/features", "/v1/cluster/features", "", {}},
       {"POST /v1/cluster/features/raise", "/v1/cluster/features/raise", "", {}},
-      {"GET /v1/cluster/findings", "/v1/cluster/findings", "", everybody},
+      {"GET /v1/cluster/findings", "/v1/cluster/findings", "", {}},
       {"POST /v1/cluster/export", "/v1/cluster/export", "", {}},
       {"POST /v1/cluster/import", "/v1/cluster/import", "{}", {}},
       {"POST /v1/cluster/store/claim", "/v1/cluster/store/claim", "", {}},
@@ -392,8 +390,8 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        "/v1/cluster/partitions/orders/0/release-fork",
        "",
        {}},
-      {"GET /v1/cluster/moves", "/v1/cluster/moves", "", everybody},
-      {"GET /v1/cluster/moves/{id}", "/v1/cluster/moves/7", "", everybody},
+      {"GET /v1/cluster/moves", "/v1/cluster/moves", "", {}},
+      {"GET /v1/cluster/moves/{id}", "/v1/cluster/moves/7", "", {}},
       {"POST /v1/cluster/moves",
        "/v1/cluster/moves",
        R"({"topic":"orders","partition":0,"to":"n1"})",
@@ -445,7 +443,8 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
       EXPECT_NE(response.status, 401) << user << " " << c.route;
       EXPECT_LT(response.status, 500) << user << " " << c.route << response.body;
       if (!expected) {
-        EXPECT_TRUE(f.error(response).starts_with("forbidden: user " + user)) << response.body;
+        const std::string start = c.allowed == readers ? "no grant" : "forbidden: user " + user;
+        EXPECT_TRUE(f.error(response).starts_with(start)) << response.body;
       }
     }
   }

@@ -44,12 +44,8 @@ struct Options {
   std::uint64_t decompressed_bytes_max = std::uint64_t{256} << 20;  // total for all request bodies
   std::vector<std::string> trusted_origins;  // exempt from the checks in browser_guard.h
   bool local_hosts_only = false;             // apply check_host(), for a development broker
-  // http.contract is 3: every request gets the answers of contract 3, and its access rules apply.
-  bool contract_3 = false;
-  std::string defaults;                  // the setting
-  bool job_defaults = false;             // it selects those of 0.14.0, for new topics and for acks
-  bool metrics_on_api_port = true;       // false if /metrics has a listener of its own
-  bool metrics_unauthenticated = false;  // with contract 3, /metrics needs no login
+  bool metrics_on_api_port = true;           // false if /metrics has a listener of its own
+  bool metrics_unauthenticated = false;      // /metrics needs no login
   // Limits for each user, or for each client address if security is off. 0: no limit.
   std::uint32_t max_consumes_in_flight = 0;
   std::uint32_t max_produces_in_flight = 0;

@@ -334,7 +334,7 @@ Result<Settlement> parse_settlement(const http::Query& query) {
   NARAD_TRY(single(query, "delay"));
   fields.delay = given(query, "delay");
   fields.visibility = given(query, "visibility");
-  // An earlier release ignored a reason, so it is read only where it means something.
+  // check_clear_outcome() refuses the reason of an ack. An extend or a release ignores it.
   if (fields.mode == SettleMode::reject || fields.mode == SettleMode::nack)
     fields.reason = given(query, "reason");
   NARAD_TRY(fields.late, parse_switch(query, "late"));

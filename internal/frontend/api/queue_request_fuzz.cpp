@@ -43,12 +43,11 @@ void try_redrive(const std::string& body) {
 
 void try_settings(const std::string& body) {
   static const Options options;
-  const Entrance& entrance = body.size() % 2 == 0 ? kContract2 : kContract3;
-  if (const auto change = parse_change(body, options, entrance); !change)
+  if (const auto change = parse_change(body, options); !change)
     NARAD_ASSERT(change.error().code() == Errc::invalid_argument);
-  auto topic = read_create(body, entrance);
+  auto topic = read_create(body);
   if (!topic) return;
-  if (const auto spec = resolve_create(std::move(topic).value(), options, entrance); !spec)
+  if (const auto spec = resolve_create(std::move(topic).value(), options, kHttpApi); !spec)
     NARAD_ASSERT(spec.error().code() == Errc::invalid_argument);
 }
 

@@ -1,4 +1,5 @@
-// Checks that the OpenAPI document still offers everything that the released ones did.
+// Checks that the OpenAPI document still offers everything that that of the previous release did,
+// apart from what testdata/compat/interface.txt retires.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -54,14 +55,35 @@ std::vector<std::string> withdrawn(std::string released, std::string current) {
   return gone;
 }
 
-TEST(ReleasedOpenApi, EveryParameterStatusAndField_IsStillDocumented) {
-  for (const char* release : {"0.6.0", "0.12.0", "0.13.0", "0.14.0"}) {
-    SCOPED_TRACE(release);
-    std::ifstream file(cat("testdata/compat/openapi-", release, ".json"));
-    ASSERT_TRUE(file);
-    const std::string released(std::istreambuf_iterator<char>(file), {});
-    EXPECT_THAT(withdrawn(released, std::string(openapi_document())), ::testing::IsEmpty());
+std::vector<std::string> retired_openapi_paths() {
+  constexpr std::string_view kStart = "retired openapi ";
+  std::vector<std::string> paths;
+  std::ifstream record("testdata/compat/interface.txt");
+  for (std::string line; std::getline(record, line);) {
+    if (line.starts_with(kStart))
+      paths.push_back(line.substr(0, line.find(" => ")).substr(kStart.size()));
   }
+  return paths;
+}
+
+TEST(ReleasedOpenApi, EveryParameterStatusAndField_IsStillDocumentedOrRetired) {
+  std::ifstream file("testdata/compat/openapi-0.15.0.json");
+  ASSERT_TRUE(file);
+  const std::string released(std::istreambuf_iterator<char>(file), {});
+  std::vector<std::string> gone = withdrawn(released, std::string(openapi_document()));
+  for (const std::string& retired : retired_openapi_paths()) {
+    std::erase_if(gone, [&](const std::string& path) {
+      return path == retired || path.starts_with(retired + '/');
+    });
+  }
+  EXPECT_THAT(gone, ::testing::IsEmpty());
+}
+
+TEST(ReleasedOpenApi, VersionOfTheDocument_IsThatOfThisRelease) {
+  std::string version;
+  std::ifstream("VERSION") >> version;
+  const auto document = json::Document::parse(std::string(openapi_document()), 64);
+  EXPECT_EQ(document.value().root().find("info")->find("version")->as_string(), version);
 }
 
 TEST(ReleasedOpenApi, RemovalsAndChangedTypes_AreFoundButAdditionsAreNot) {

@@ -14,8 +14,6 @@ namespace {
 struct CheckedFixture : Fixture {
   CheckedFixture() {
     topic("t");
-    broker.apply(
-        metastore::RaiseFeatureLevel{kClientsFeatureLevel, broker.view()->versions.members});
     broker.calls.clear();
   }
   http::Response send(std::string_view line) {
@@ -294,8 +292,6 @@ TEST(RequestCheck, SearchConditionOfAConsume_IsRefused) {
 
 TEST(RequestCheck, DiscardThatLacksOrLosesACondition_IsRefused) {
   CheckedFixture f;
-  f.broker.apply(
-      metastore::RaiseFeatureLevel{kDiscardFeatureLevel, f.broker.view()->versions.members});
   for (const char* query : {"", "state=ready", "key=", "key=k&reason=", "key=k&state=",
                             "key=k&partition=", "key=k&reasn=x", "key=a&key=b", "cause=0"})
     EXPECT_EQ(f.send(cat("POST /v1/topics/t/discard?", query)).status, 400) << query;
@@ -310,8 +306,6 @@ TEST(RequestCheck, FilterOfADeletion_IsRefused) {
 
 TEST(RequestCheck, RedriveToAnEmptyName_IsRefused) {
   CheckedFixture f;
-  f.broker.apply(
-      metastore::RaiseFeatureLevel{kQueueFeatureLevel, f.broker.view()->versions.members});
   EXPECT_THAT(f.send(R"(POST /v1/topics/t/redrives {"to":""})").body,
               ::testing::HasSubstr("to is empty"));
 }

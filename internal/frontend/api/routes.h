@@ -3,6 +3,7 @@
 // Handlers run on the node's event loop. Private to this directory.
 #include <span>
 
+#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/context.h"
 #include "internal/frontend/api/gate.h"
 #include "internal/frontend/api/route_inputs.h"
@@ -13,11 +14,6 @@ namespace narad::api {
 
 // Whether the request has a non-empty X-Narad-Client header.
 bool has_client_header(const http::Request& request);
-// Whether the request gets the answers of contract 3 where the two contracts differ. Access rules
-// must use Options::contract_3 instead, because a client can leave the header out.
-inline bool uses_contract_3(const Context& context, const http::Request& request) {
-  return context.options.contract_3 || has_client_header(request);
-}
 
 // The handler of one route. The context outlives the task. Any co_await may take a long time, so
 // state that was read from the view before it may be stale afterwards.
@@ -30,7 +26,7 @@ struct RouteSpec {
   Right right = Right::unset;
   std::string_view audit{};  // audit log action of an administrative write; otherwise empty
   // Below this cluster feature level, the route responds with 409 and names the nodes to upgrade.
-  std::uint64_t feature_level = kBaseFeatureLevel;
+  std::uint64_t feature_level = kOldestServedLevel;
 };
 // Returns all routes. A route's id is its index in the result. `options` supplies the size limit
 // for batch bodies.

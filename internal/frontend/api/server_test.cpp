@@ -16,26 +16,27 @@ const Endpoint kAddress{"n0", 7942};
 
 struct Served : Fixture {
   http::Server server;
-  http::Client client;
+  http::Client connection;
 
   explicit Served(Options options = {})
       : Fixture(options),
         server(solo.env(), http::ServerOptions{}, api->admit(), api->handler()),
-        client(solo.env()) {
+        connection(solo.env()) {
     NARAD_ASSERT(server.listen(Endpoint{"", kAddress.port}).has_value());
     topic("orders");
   }
   ~Served() {
-    client.close_idle();
+    connection.close_idle();
     auto stopping = server.stop(Nanos(0));
     solo.run([&](Env&) { return std::move(stopping); });
   }
   http::ClientResponse request(http::Method method, std::string target, std::string body = {}) {
     http::ClientRequest request(method, std::move(target));
+    request.headers.add("X-Narad-Client", "test");
     request.body = std::move(body);
     auto answer = solo.run([&](Env& env) {
-      return client.request(kAddress, std::move(request),
-                            Deadline::after(env, std::chrono::seconds(30)));
+      return connection.request(kAddress, std::move(request),
+                                Deadline::after(env, std::chrono::seconds(30)));
     });
     NARAD_ASSERT(answer.has_value(), answer.error().text());
     return std::move(answer.value());
@@ -81,7 +82,8 @@ TEST(Served, BatchBodies_HaveALimitOfTheirOwn) {
   request.body = line + line;
   const auto status = [&] {
     auto answer = s.solo.run([&](Env& env) {
-      return s.client.request(kAddress, request, Deadline::after(env, std::chrono::seconds(30)));
+      return s.connection.request(kAddress, request,
+                                  Deadline::after(env, std::chrono::seconds(30)));
     });
     return answer ? answer.value().status : 0;
   };
@@ -120,7 +122,7 @@ TEST(Served, LargeBody_IsReadOnlyAfterALogin) {
   EXPECT_EQ(f.registry.counter("narad_http_requests_total", {"unmatched", "POST", "401"}).value(),
             6);
   EXPECT_EQ(status("GET /healthz HTTP/1.1\r\nContent-Length: 4097"), "413");
-  EXPECT_EQ(status("POST /metrics HTTP/1.1\r\nContent-Length: 4097"), "413");
+  EXPECT_EQ(status("POST /readyz HTTP/1.1\r\nContent-Length: 4097"), "413");
   f.solo.run([&](Env&) { return server.stop(Nanos(0)); });
 }
 
@@ -172,7 +174,8 @@ Task<std::unique_ptr<Stream>> send_two_acks(Env& env) {
   Endpoint to = kAddress;
   auto stream = co_await connect(env, to);
   const std::string text =
-      "POST /v1/topics/orders/consume?wait=10s HTTP/1.1\r\nHost: n0\r\nContent-Length: 25\r\n\r\n"
+      "POST /v1/topics/orders/consume?wait=10s HTTP/1.1\r\nHost: n0\r\nX-Narad-Client: "
+      "test\r\nContent-Length: 25\r\n\r\n"
       R"({"ack":["0:1:2","0:2:3"]})";
   const error_code failed = co_await write_all(*stream, buffers_of(text));
   NARAD_ASSERT(!failed, failed.message());

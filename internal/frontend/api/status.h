@@ -30,7 +30,7 @@ std::string error_text(const http::Response& response);
 struct Reason {
   std::string rule;    // machine-readable name
   std::string detail;  // human-readable explanation
-  // The rule's name in contract 3. If it is set, the reason also has `code` and `message`.
+  // The rule's reason code. If it is set, the reason also has `code` and `message`.
   std::string code = {};
 };
 // A refused cluster operation, with every rule that blocks it.

@@ -71,16 +71,17 @@ Task<http::Response> status_page_file(Context& context, http::Request request) {
   co_return name == "settings.json" ? page_settings(context) : serve_asset(request, name);
 }
 
+// `contract` and `defaults` are constant. Programs that were written for release 0.15.0 read them.
 Task<http::Response> whoami(Context& context, http::Request request) {
   const security::Caller& caller = call_of(request).caller;
   json::Writer w;
   w.begin_object().member("security", context.security.enabled());
   if (caller != nullptr) w.member("username", security::name_of(caller));
   w.member("admin", security::is_admin(caller));
-  w.member("contract", context.options.contract_3 ? 3 : 2);
+  w.member("contract", 3);
   w.member("time_ms", context.env.clock.wall_millis());
   w.member("feature_level", context.broker.view()->feature_level);
-  w.member("defaults", context.options.defaults);
+  w.member("defaults", "0.15.0");
   if (caller != nullptr) write_grants(w, caller->grants);
   w.end_object();
   co_return http::json_response(200, w.take() + "\n");

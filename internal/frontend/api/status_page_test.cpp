@@ -101,7 +101,7 @@ TEST(WhoAmI, EachKindOfCaller_LearnsItsNameAndRights) {
   EXPECT_EQ(f.get("/v1/whoami").status, 401);
   f.as("viewer");
   EXPECT_THAT(f.get("/v1/whoami").body,
-              StartsWith(R"({"security":true,"username":"viewer","admin":false,"contract":2,)"));
+              StartsWith(R"({"security":true,"username":"viewer","admin":false,"contract":3,)"));
   f.as("deputy");
   EXPECT_THAT(f.get("/v1/whoami").body, HasSubstr(R"("username":"deputy","admin":true)"));
   EXPECT_THAT(Fixture().get("/v1/whoami").body, StartsWith(R"({"security":false,"admin":true,)"));
@@ -118,8 +118,6 @@ TEST(WhoAmI, UserWithGrants_LearnsThemAndTheFeatureLevel) {
 
 TEST(Layout, WithoutALeader_IsAvailableOnlyIfItMayBeStale) {
   Fixture f;
-  const metastore::RaiseFeatureLevel raise{kPlansFeatureLevel, f.broker.view()->versions.members};
-  ASSERT_TRUE(f.broker.apply(raise).done());
   f.topic("orders");
   const std::string confirmed = f.get("/v1/cluster/layout").body;
   EXPECT_THAT(confirmed, HasSubstr("orders"));

@@ -59,7 +59,7 @@ void describe(DrainState& m, json::Table& t) {
   t.objects("reasons", m.reasons, describe_obstacle);
 }
 
-// Several values appear twice, under the names of both contracts.
+// Several values appear twice, and the API documents both names.
 void describe(VerdictBody& m, json::Table& t) {
   t("node", m.node);
   t("possible", m.possible);
@@ -71,8 +71,7 @@ void describe(VerdictBody& m, json::Table& t) {
   t("owned_partitions", m.drain.partitions);
   t("inbound_moves", m.drain.inbound);
   t.objects("reasons", m.drain.reasons, describe_obstacle);
-  if (auto* waits = t.engage("waiting_for", m.waiting_for))
-    t.objects("waiting_for", *waits, describe_obstacle);
+  t.objects("waiting_for", m.waiting_for, describe_obstacle);
   describe_outlook(m.outlook, t);
   if (when(t, m.replicated.count > 0)) t.object("replicated", m.replicated, describe_replicated);
   t.optional_object("quarantine", m.quarantine, describe);

@@ -13,7 +13,7 @@ namespace narad::responses {
 // Why a member cannot leave the cluster, or not yet.
 struct DrainObstacle : RuleDetail {
   bool hopeless = false;  // waiting will not resolve it
-  std::string code = {};  // of contract 3; empty for the normal steps of a drain
+  std::string code = {};  // empty for the normal steps of a drain
 };
 
 // The `drain` of a member.
@@ -28,8 +28,7 @@ struct VerdictBody {
   std::string node;
   bool possible = false, draining = false, voter = false;
   DrainState drain;
-  // Contract 3 lists the reasons that only delay the drain here, instead of in `drain`.
-  std::optional<std::vector<DrainObstacle>> waiting_for = {};
+  std::vector<DrainObstacle> waiting_for = {};  // the reasons that only delay the drain
   DrainOutlook outlook = {};
   ReplicatedPartitions replicated = {};
   std::optional<NodeCopies> quarantine = {};

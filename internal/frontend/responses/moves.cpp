@@ -30,12 +30,11 @@ void describe_head(MoveHead& m, json::Table& t) {
   t("to_disk", m.to_disk);
 }
 
-// `blocked` is a list under contract 2. Under contract 3, only the details name every reason.
+// Only the details name every reason.
 void describe_blocks(RunningMove& m, json::Table& t) {
-  if (when(t, !m.contract_3)) t("blocked", m.blocked);
-  if (when(t, m.contract_3)) t.optional("blocked", m.blocked_word);
+  t.optional("blocked", m.blocked_word);
   if (when(t, !m.blocked.empty())) t.objects("blocked_details", m.blocked_details, describe);
-  if (!t.reading() || !m.blocked.empty()) return;
+  if (!t.reading()) return;
   for (const RuleDetail& block : m.blocked_details) m.blocked.push_back(block.rule);
   if (m.blocked.empty() && !m.blocked_word.empty()) m.blocked = {m.blocked_word};
 }

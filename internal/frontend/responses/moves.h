@@ -48,14 +48,14 @@ struct RunningMove : MoveHead {
   std::string owner = {};  // of a replicated partition
   ReplicaNodes replicas = {};
   std::vector<std::string> blocked = {};  // every reason
-  std::string blocked_word = {};  // what contract 3 has instead: the first one in the metadata
+  std::string blocked_word = {};          // the field `blocked`: the first one in the metadata
   std::vector<RuleDetail> blocked_details = {};
   std::vector<std::string> paused_by = {};  // move, source, target, cluster
   std::uint64_t rate = 0;                   // this move's own limit; 0 if it has none
   std::optional<MoveProgress> report = {};
   std::string report_error = {};
   // These are only for writing.
-  bool contract_3 = false, has_disk_paths = false, has_reason = false;
+  bool has_disk_paths = false, has_reason = false;
   std::string worker_json = {};
 };
 

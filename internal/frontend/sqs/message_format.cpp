@@ -291,11 +291,7 @@ Result<SentMessage> read_sent_message(const Parameters& parameters, std::string_
                  cat("The message body has an invalid character: ", kAllowedCharacters, '.'));
   }
   NARAD_TRY(const std::string_view group, read_id(parameters, "MessageGroupId"));
-  SentMessage out{{std::string(group), std::string(body), api::KeyRule::exact},
-                  body.size(),
-                  md5_of_body(body),
-                  "",
-                  ""};
+  SentMessage out{{std::string(group), std::string(body)}, body.size(), md5_of_body(body), "", ""};
   NARAD_TRY(out.record.deduplication_id, read_id(parameters, "MessageDeduplicationId"));
   NARAD_TRY(const auto delay_s, parameters.number("DelaySeconds", kDelaySeconds));
   if (delay_s) out.record.delay = std::chrono::seconds(*delay_s);

@@ -20,8 +20,6 @@ TEST(SqsAttributes, Import_StoresThoseThatWorkAndNotesTheOthers) {
   api::Options options;
   options.check_queue_attribute = check_imported_attribute;
   api::Fixture f(options);
-  f.broker.apply(
-      metastore::RaiseFeatureLevel{kSupportedFeatureLevel, f.broker.view()->versions.members});
   const std::string policy = json::quote(kToDead);
   const http::Response response = f.post("/v1/cluster/import", cat(R"({"topics":[{"name":"dead"},
       {"name":"good","ordered":true,"max_deliveries":3,"dead_letter_topic":"dead","sqs_attributes":

@@ -24,15 +24,14 @@ using Drains = std::map<std::string_view, const DrainVerdict*>;
 
 // A leaving member has no remaining reasons. A draining member without a verdict gets no drain
 // fields: its drain started after the verdicts were collected.
-void write_drain_of(json::Writer& w, const metastore::Member& member, const Drains& drains,
-                    bool contract_3) {
+void write_drain_of(json::Writer& w, const metastore::Member& member, const Drains& drains) {
   const auto at = drains.find(member.id);
   if (member.leaving) {
     DrainVerdict waits_for_nothing;
     waits_for_nothing.leaving = true;
-    write_drain(w, waits_for_nothing, contract_3);
+    write_drain(w, waits_for_nothing);
   } else if (member.draining && at != drains.end()) {
-    write_drain(w, *at->second, contract_3);
+    write_drain(w, *at->second);
   }
 }
 
@@ -204,7 +203,6 @@ Task<http::Response> list_members(Context& context, http::Request request) {
   const Reported reported = co_await ask_members(context, detail.value());
   Drains drains;
   for (const DrainVerdict& v : reported.drains) drains.emplace(v.node, &v);
-  const bool contract_3 = uses_contract_3(context, request);
   const UnixMillis now = context.env.clock.wall_millis();
   const metastore::ViewPtr view = context.broker.view();
   std::map<std::string_view, MemberLoad> loads = member_loads(*view);
@@ -243,7 +241,7 @@ Task<http::Response> list_members(Context& context, http::Request request) {
     write_disk_of(w, m->id, reported.reports);
     write_release_of(w, *m, reported.reports);
     write_host_of(w, m->id, reported.reports, {asked, now});
-    write_drain_of(w, *m, drains, contract_3);
+    write_drain_of(w, *m, drains);
     if (detail.value()) write_node_status(w, *view, *m, reported.reports, reported.quarantined);
     w.end_object();
   });

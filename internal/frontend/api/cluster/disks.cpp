@@ -45,7 +45,7 @@ std::vector<DiskRow> rows_of(const Member& member, metastore::DiskLoads& loads,
   return rows;
 }
 
-// The node's own report is newer, and is the only source below feature level 6.
+// The node's own report is newer than the member's row.
 std::string_view fault_of(const Member& member, const DiskRow& row) {
   const bool reported = row.report != nullptr && !row.report->fault.empty();
   return reported ? std::string_view(row.report->fault) : member.fault_of(row.id);

@@ -25,8 +25,7 @@ struct Survey {
   std::vector<MemberSupport> members;
 };
 
-// Queries every node directly, because the leader may run a release that does not record the
-// members' releases.
+// Queries every node directly, because a member's row may not have its newest release yet.
 Task<Survey> survey(Context& context) {
   const metastore::ViewPtr view = context.broker.view();
   std::vector<std::string> nodes;

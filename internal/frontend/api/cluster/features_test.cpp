@@ -13,8 +13,9 @@ using testing::HasSubstr;
 // n1 runs this release; n2 is a member too, and has not answered yet.
 struct Mixed : Fixture {
   Mixed() {
+    broker.set_level(kOldestServedLevel);
     broker.apply(metastore::RegisterMember{"n2", "h:1", "c:1", "boot", {"d2"}, UnixMillis(1)});
-    runs("n1", {"0.5.0", kSupportedFeatureLevel});
+    runs("n1", {"0.16.0", kSupportedFeatureLevel});
   }
   void runs(const std::string& node, NodeRelease release) {
     wire::MoveReports report;
@@ -28,13 +29,13 @@ struct Mixed : Fixture {
 
 TEST(Features, MembersOfTwoReleases_AreListedWithTheirVersions) {
   Mixed f;
-  f.runs("n2", {});
+  f.runs("n2", {"0.15.0", kOldestServedLevel});
   EXPECT_EQ(f.get("/v1/cluster/features").body,
-            R"({"feature_level":1,"supported_feature_level":14,"members":[)"
-            R"({"id":"n1","status":"alive","version":"0.5.0","feature_level":14},)"
-            R"({"id":"n2","status":"alive","version":"0.1.0","feature_level":1}]})"
+            R"({"feature_level":14,"supported_feature_level":15,"members":[)"
+            R"({"id":"n1","status":"alive","version":"0.16.0","feature_level":15},)"
+            R"({"id":"n2","status":"alive","version":"0.15.0","feature_level":14}]})"
             "\n");
-  EXPECT_THAT(f.get("/v1/cluster/members?detail=1").body, HasSubstr(R"("version":"0.1.0")"));
+  EXPECT_THAT(f.get("/v1/cluster/members?detail=1").body, HasSubstr(R"("version":"0.15.0")"));
 }
 
 TEST(Features, RaiseWhileALivingMemberIsOldOrSilent_Is409EvenWithSkipDead) {
@@ -42,10 +43,10 @@ TEST(Features, RaiseWhileALivingMemberIsOldOrSilent_Is409EvenWithSkipDead) {
   const auto silent = f.post("/v1/cluster/features/raise?skip_dead=true");
   EXPECT_EQ(silent.status, 409);
   EXPECT_THAT(silent.body, HasSubstr("n2 (not answering)"));
-  f.runs("n2", {});
+  f.runs("n2", {"0.15.0", kOldestServedLevel});
   const auto old = f.post("/v1/cluster/features/raise?skip_dead=true");
   EXPECT_EQ(old.status, 409);
-  EXPECT_THAT(old.body, HasSubstr("n2 (version 0.1.0)"));
+  EXPECT_THAT(old.body, HasSubstr("n2 (version 0.15.0)"));
   EXPECT_TRUE(f.broker.calls.empty());
 }
 
@@ -56,23 +57,25 @@ TEST(Features, RaisePastADeadMember_NeedsSkipDead) {
   EXPECT_EQ(refused.status, 409);
   EXPECT_THAT(refused.body, HasSubstr("--skip-dead"));
   EXPECT_EQ(f.post("/v1/cluster/features/raise?skip_dead=true").status, 200);
-  EXPECT_THAT(f.broker.calls, ElementsAre("raise to 14"));
+  EXPECT_THAT(f.broker.calls, ElementsAre("raise to 15"));
 }
 
 TEST(Features, RouteOfAHigherLevel_Is409AndNamesTheNodesUntilTheLevelRises) {
   Mixed f;
-  f.runs("n2", {});
+  f.runs("n2", {"0.15.0", kOldestServedLevel});
   std::vector<RouteSpec> routes = route_table({});
   for (RouteSpec& route : routes) {
-    if (route.pattern == "GET /v1/topics") route.feature_level = 2;
+    if (route.pattern == "GET /v1/topics") route.feature_level = kSupportedFeatureLevel;
   }
   f.api = std::make_unique<Api>(f.solo.env(), f.broker, f.broker, f.security, f.registry, Options{},
                                 routes);
   const auto refused = f.get("/v1/topics");
   EXPECT_EQ(refused.status, 409);
-  EXPECT_THAT(refused.body, HasSubstr("upgrade or start n2 (version 0.1.0)"));
+  EXPECT_THAT(refused.body, HasSubstr("upgrade or start n2 (version 0.15.0)"));
   EXPECT_THAT(refused.body, HasSubstr(R"("code":"upgrade_needed")"));
-  f.broker.apply(metastore::RaiseFeatureLevel{2, f.broker.view()->versions.members});
+  EXPECT_EQ(refused.headers.get("X-Narad-Reason"), "feature_level=15");
+  f.broker.apply(
+      metastore::RaiseFeatureLevel{kSupportedFeatureLevel, f.broker.view()->versions.members});
   EXPECT_EQ(f.get("/v1/topics").status, 200);
 }
 

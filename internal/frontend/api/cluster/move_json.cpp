@@ -100,12 +100,10 @@ void add_blocks(RunningMove& m, const State& state, const Assignment& move,
 }
 
 RunningMove running_move(const State& state, const metastore::Receivers& receivers,
-                         const Running& running, const operations::ReportsByNode* reports,
-                         bool contract_3) {
+                         const Running& running, const operations::ReportsByNode* reports) {
   const Assignment& a = *running.row;
   const auto [from, to] = ends_of(a);
   RunningMove m{{running.partition, from.node, to.node, a.move_id, from.disk, to.disk}};
-  m.contract_3 = contract_3;
   if (const metastore::Member* node = state.members.find(from.node);
       node != nullptr && to.node == from.node) {
     m.has_disk_paths = true;
@@ -210,7 +208,7 @@ std::string moves_body(const State& state, const MovesShown& shown) {
       shown.reports != nullptr ? metastore::receivers_of(state) : metastore::Receivers();
   responses::MovesBody body{{}, state.moves_paused, {state.move_rate, state.moves_gentle}, {}};
   for_each_running(state, shown, [&](const Running& running) {
-    body.moves.push_back(running_move(state, receivers, running, shown.reports, shown.contract_3));
+    body.moves.push_back(running_move(state, receivers, running, shown.reports));
   });
   if (shown.history) {
     body.has_history = true;
@@ -227,10 +225,9 @@ std::set<std::string> destinations(const State& state, const MovesShown& shown) 
 }
 
 std::optional<std::string> move_body(const State& state, RaftIndex move_id,
-                                     const operations::ReportsByNode& reports, bool contract_3) {
+                                     const operations::ReportsByNode& reports) {
   if (const auto running = running_with(state, move_id)) {
-    RunningMove m =
-        running_move(state, metastore::receivers_of(state), *running, &reports, contract_3);
+    RunningMove m = running_move(state, metastore::receivers_of(state), *running, &reports);
     m.outcome = metastore::to_string(MoveOutcome::running);
     return to_body(m);
   }

@@ -31,7 +31,6 @@ struct MovesShown {
   const operations::ReportsByNode* reports =
       nullptr;                         // the destinations' reports, if they were queried
   std::optional<std::size_t> history;  // number of ended moves to include, newest first
-  bool contract_3 = false;             // `blocked` is one word instead of a list
 };
 // Returns `{"moves":[…]}`, plus the cluster-wide pause and throttle if set, and "history" if
 // requested.
@@ -43,7 +42,7 @@ std::set<std::string> destinations(const metastore::State& state, const MovesSho
 // Returns the body for one running or ended move, or nullopt if the id is unknown or has been
 // dropped from the history.
 std::optional<std::string> move_body(const metastore::State& state, RaftIndex move_id,
-                                     const operations::ReportsByNode& reports, bool contract_3);
+                                     const operations::ReportsByNode& reports);
 // Returns the node that reports on a running move, or "" if the move is not running.
 std::string destination_of(const metastore::State& state, RaftIndex move_id);
 

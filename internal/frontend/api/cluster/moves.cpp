@@ -72,7 +72,6 @@ Task<http::Response> list_moves(Context& context, http::Request request) {
   MovesShown shown;
   shown.topic = query.value().topic;
   shown.node = query.value().node;
-  shown.contract_3 = uses_contract_3(context, request);
   if (query.value().history) shown.history = query.value().limit;
   operations::ReportsByNode reports;
   if (query.value().detail) {
@@ -94,7 +93,7 @@ Task<http::Response> get_move(Context& context, http::Request request) {
     std::vector<std::string> asked{std::move(node)};
     reports = co_await context.admin.move_reports(std::move(asked), kReportDeadline);
   }
-  const auto body = move_body(*view, move_id, reports, uses_contract_3(context, request));
+  const auto body = move_body(*view, move_id, reports);
   if (body) co_return http::json_response(200, *body);
   co_return http::error_response(
       404, cat("no move ", move_id, " is known: the history keeps the last ", metastore::kMovesKept,

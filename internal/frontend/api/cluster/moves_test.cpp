@@ -102,13 +102,13 @@ TEST(ListMoves, NothingMoves_IsAnEmptyList) {
   EXPECT_EQ(f.get("/v1/cluster/moves").body, "{\"moves\":[]}\n");
 }
 
-TEST(ListMoves, OBS_1_AMove_HasTheFieldsOfRelease2AndEachSidesStatus) {
+TEST(ListMoves, OBS_1_AMove_HasItsEndsAndEachSidesStatus) {
   Moving f;
   const RaftIndex move = f.set_target("n2");
   EXPECT_EQ(f.get("/v1/cluster/moves").body,
             cat(R"({"moves":[{"topic":"orders","partition":1,"from":"n1","to":"n2","id":)", move,
                 R"(,"from_disk":"d1","to_disk":"d1","reason":"joined","from_status":"alive",)"
-                R"("to_status":"alive","blocked":[],"started_at":1783615000}]})"
+                R"("to_status":"alive","started_at":1783615000}]})"
                 "\n"));
   EXPECT_NE(f.get("/v1/cluster/members").body.find("\"outbound_moves\":1"), std::string::npos);
   f.broker.reports.emplace("n2", wire::MoveReports{{}, {7, 8, 9}});
@@ -137,7 +137,7 @@ TEST(ListMoves, OBS_1_OBS_2_DeadSides_AreSaidToBlock) {
   const std::string body = f.get("/v1/cluster/moves").body;
   EXPECT_NE(
       body.find(R"("from_status":"dead","to_status":"dead",)"
-                R"("blocked":["source_dead","target_dead"],"blocked_details":[)"
+                R"("blocked":"source_dead","blocked_details":[)"
                 R"({"rule":"source_dead","detail":"n1, which has the partition, is dead. n2 )"),
       std::string::npos)
       << body;
@@ -187,7 +187,7 @@ TEST(ListMoves, OBS_3_Detail_AddsWhatTheDestinationSays) {
                       R"("passes":2,"attempts":1,"frozen_ms":0,"last_error":"node n1: busy"})"),
             std::string::npos)
       << body;
-  EXPECT_NE(body.find(R"("blocked":["copy_unverifiable"],"blocked_details":[{"rule":"copy_unv)"),
+  EXPECT_NE(body.find(R"("to_status":"alive","blocked_details":[{"rule":"copy_unv)"),
             std::string::npos);
 }
 
@@ -224,9 +224,8 @@ TEST(ListMoves, Detail_HasTheWorkerWithItsCoarserPhase) {
             std::string::npos);
 }
 
-TEST(ListMoves, UnderContract3_BlockedIsTheFirstReasonOrAbsent) {
+TEST(ListMoves, Blocked_IsTheFirstReasonOrAbsent) {
   Moving f;
-  f.headers["X-Narad-Client"] = "test";
   const std::string one = cat("/v1/cluster/moves/", f.set_target("n2"));
   EXPECT_EQ(text(f.get(one), "blocked"), "(none)");
   f.die("n2");
@@ -311,7 +310,7 @@ TEST(MoveHistory, NewestFirst_WithWhatBecameOfEach) {
       f.get("/v1/cluster/moves?history=1").body,
       cat(R"({"moves":[{"topic":"orders","partition":1,"from":"n3","to":"n1","id":)", third,
           R"(,"from_disk":"d1","to_disk":"d1","reason":"joined","from_status":"alive",)"
-          R"("to_status":"alive","blocked":[],"started_at":1783615000}],"history":[)"
+          R"("to_status":"alive","started_at":1783615000}],"history":[)"
           R"({"topic":"orders","partition":1,"from":"n1","to":"n3","id":)",
           second,
           R"(,"from_disk":"d1","to_disk":"d1","reason":"joined","outcome":"moved",)"
@@ -653,7 +652,8 @@ TEST(StartMove, RateOfTheMove_IsTakenAndShown) {
                 .status,
             202);
   const auto listed = f.get("/v1/cluster/moves");
-  EXPECT_NE(listed.body.find(R"("blocked":[],"max_bytes_per_second":4096)"), std::string::npos);
+  EXPECT_NE(listed.body.find(R"("to_status":"alive","max_bytes_per_second":4096)"),
+            std::string::npos);
   expect_fits("Moves", listed.body);
 }
 
@@ -692,11 +692,9 @@ TEST(Throttle, IsSetForAllNodes_AndShown) {
   EXPECT_EQ(f.get("/v1/cluster/moves").body, "{\"moves\":[]}\n");
 }
 
-TEST(Throttle, Gentle_NeedsFeatureLevel4_AndReplacesARate) {
+TEST(Throttle, Gentle_ReplacesARate) {
   Moving f;
   const std::string path = "/v1/cluster/throttle";
-  EXPECT_EQ(f.put(path, R"({"gentle":true})").status, 409);
-  f.apply(metastore::RaiseFeatureLevel{kPlansFeatureLevel, f.broker.view()->versions.members});
   ASSERT_EQ(f.put(path, R"({"max_bytes_per_second":5000})").status, 200);
   EXPECT_EQ(f.put(path, R"({"gentle":true})").body,
             "{\"set\":true,\"max_bytes_per_second\":0,\"gentle\":true,\"changed\":true}\n");
@@ -748,7 +746,7 @@ TEST(PauseMoves, OfOneMove_IsSaidAndShown) {
   EXPECT_TRUE(f.row().paused);
   EXPECT_EQ(f.post("/v1/cluster/moves/orders/1/pause").body,
             cat(of_move, R"(,"paused":true,"changed":false,"paused_by":["move"]})", "\n"));
-  EXPECT_NE(f.get("/v1/cluster/moves").body.find(R"("blocked":[],"paused_by":["move"])"),
+  EXPECT_NE(f.get("/v1/cluster/moves").body.find(R"("to_status":"alive","paused_by":["move"])"),
             std::string::npos);
   EXPECT_EQ(f.post("/v1/cluster/moves/pause?node=n1").body,
             "{\"node\":\"n1\",\"paused\":true,\"changed\":true}\n");
@@ -841,8 +839,6 @@ TEST(MoveAnswers, FitTheirSchemas) {
 
 TEST(PromoteMove, OnlyAcceptLossWithoutDryRun_PromotesAndIsAuditedWithTheLoss) {
   AuditedMoves f;
-  f.apply(
-      metastore::RaiseFeatureLevel{wire::kPromoteFeatureLevel, f.broker.view()->versions.members});
   f.broker.promotion = {.source = "n1", .target = "n2", .move_id = RaftIndex(7)};
   f.broker.promotion.copy = {
       Offset(0), Offset(6), 6, Offset(9), Offset(2), 3, {{Offset(6), Offset(9)}}};

@@ -42,11 +42,6 @@ Result<void> write_status(json::Writer& w, const metastore::State& state,
                           const metastore::Member& member, const operations::ReportsByNode& reports,
                           const operations::QuarantineByNode& quarantined) {
   NARAD_TRY(const wire::MoveReports* report, answer_of(reports, member));
-  if (!report->ingress && report->release.feature_level < kClientsFeatureLevel) {
-    return Error(Errc::unavailable,
-                 cat("node ", member.id, " runs version ", report->release.version,
-                     ", which does not report its status: upgrade it"));
-  }
   if (!report->ingress) {
     return Error(Errc::unavailable,
                  cat("the ingress WAL of node ", member.id, " is not open: see its /readyz"));

@@ -48,25 +48,19 @@ responses::QuarantineBody all_copies(const operations::QuarantineByNode& quarant
 
 }  // namespace
 
-void write_drain(json::Writer& w, const DrainVerdict& verdict, bool contract_3) {
+void write_drain(json::Writer& w, const DrainVerdict& verdict) {
   w.key("drain").raw(json::encode(drain_state(verdict), responses::describe));
-  if (contract_3) return write_blocking_codes(w, verdict.reasons);
-  w.key("decommission_blocked").begin_array();
-  for (const DrainReason& r : verdict.reasons) w.value(to_string(r.rule));
-  w.end_array();
+  write_blocking_codes(w, verdict.reasons);
 }
 
 std::string verdict_body(const DrainVerdict& verdict, const operations::ClusterInfo& cluster,
-                         const operations::QuarantineByNode& quarantined, bool contract_3) {
+                         const operations::QuarantineByNode& quarantined) {
   // Repeating a decommission that is already in progress always succeeds.
   const bool possible = verdict.draining || verdict.leaving || !verdict.hopeless();
   responses::VerdictBody body{verdict.node, possible, verdict.draining,
                               cluster.is_voter(verdict.node), drain_state(verdict)};
-  if (contract_3) {
-    body.waiting_for.emplace();
-    for (const responses::DrainObstacle& r : std::exchange(body.drain.reasons, {}))
-      (r.hopeless && !possible ? body.drain.reasons : *body.waiting_for).push_back(r);
-  }
+  for (const responses::DrainObstacle& r : std::exchange(body.drain.reasons, {}))
+    (r.hopeless && !possible ? body.drain.reasons : body.waiting_for).push_back(r);
   body.outlook = verdict.outlook;
   body.replicated = verdict.replicated;
   if (const auto kept = quarantined.find(verdict.node); kept != quarantined.end())

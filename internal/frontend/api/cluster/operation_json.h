@@ -12,15 +12,14 @@
 namespace narad::api {
 
 // Writes the `drain` and `decommission_blocked` fields of a draining member in the member list.
-// `decommission_blocked` lists rules under contract 2. Under contract 3 it lists the reasons that
-// have a code, and is left out if there are none.
-void write_drain(json::Writer& w, const DrainVerdict& verdict, bool contract_3);
+// `decommission_blocked` lists the reasons that have a code, and is left out if there are none.
+void write_drain(json::Writer& w, const DrainVerdict& verdict);
 
 // Returns the body for a decommission dry run. `possible` is true if the decommission would be
 // accepted. The member's quarantined copies are included if `quarantined` has an entry for it.
-// Under contract 3, `reasons` has only what refuses the decommission, and `waiting_for` the rest.
+// `reasons` has only what refuses the decommission, and `waiting_for` the rest.
 std::string verdict_body(const DrainVerdict& verdict, const operations::ClusterInfo& cluster,
-                         const operations::QuarantineByNode& quarantined, bool contract_3);
+                         const operations::QuarantineByNode& quarantined);
 // Returns the refusal of a decommission, with every reason that would not clear by itself.
 // REQUIRES: verdict.hopeless().
 Refusal hopeless_drain(const DrainVerdict& verdict);

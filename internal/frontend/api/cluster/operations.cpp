@@ -25,7 +25,7 @@ http::Response refuse_with(std::string_view rule, const Error& why) {
 }
 
 Task<http::Response> show_verdict(Context& context, const Call& call, std::string node,
-                                  DrainQuery query, bool contract_3) {
+                                  DrainQuery query) {
   auto verdict = co_await context.admin.drain_verdict(std::move(node), query.wal_lost);
   if (!verdict && verdict.error().code() == Errc::conflict) {
     co_return refuse_with("alive", verdict.error());  // same as without dry_run
@@ -34,8 +34,8 @@ Task<http::Response> show_verdict(Context& context, const Call& call, std::strin
   std::vector<std::string> asked{verdict.value().node};
   const operations::QuarantineByNode kept =
       co_await context.admin.quarantine(std::move(asked), kQuarantineDeadline);
-  co_return http::json_response(
-      200, verdict_body(verdict.value(), context.admin.cluster_info(), kept, contract_3));
+  co_return http::json_response(200,
+                                verdict_body(verdict.value(), context.admin.cluster_info(), kept));
 }
 
 }  // namespace
@@ -48,8 +48,7 @@ Task<http::Response> decommission(Context& context, http::Request request) {
   const bool wal_lost = query.value().wal_lost;
   if (query.value().dry_run) {
     call.target = cat(node, " (dry run)");
-    co_return co_await show_verdict(context, call, std::move(node), query.value(),
-                                    uses_contract_3(context, request));
+    co_return co_await show_verdict(context, call, std::move(node), query.value());
   }
   if (wal_lost) call.target = cat(node, ", giving up its ingress WAL");
   auto outcome = co_await context.admin.decommission(std::move(node), wal_lost);

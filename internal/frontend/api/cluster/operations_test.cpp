@@ -110,10 +110,10 @@ TEST(Decommission, DEC_18_DryRun_AnswersTheVerdictAndOrdersNothing) {
             R"("owned_partitions":4,"inbound_moves":0,"reasons":[)"
             R"({"rule":"dead_owner","detail":"n3 is dead and owns 4 partitions","hopeless":true,)"
             R"("code":"owner_dead","message":"n3 is dead and owns 4 partitions"},)"
-            R"({"rule":"owns_partitions","detail":"owns 4 partitions","hopeless":false,)"
-            R"("message":"owns 4 partitions"},)"
             R"({"rule":"min_voters","detail":"needs 3: add a node first","hopeless":true,)"
-            R"("code":"below_min_voters","message":"needs 3: add a node first"}]})"
+            R"("code":"below_min_voters","message":"needs 3: add a node first"}],"waiting_for":[)"
+            R"({"rule":"owns_partitions","detail":"owns 4 partitions","hopeless":false,)"
+            R"("message":"owns 4 partitions"}]})"
             "\n");
   f.broker.verdict = waiting_n3();
   EXPECT_TRUE(has(f.post(cat(kN3, "?dry_run=1")).body, R"("possible":true,"draining":true)"));
@@ -207,9 +207,8 @@ TEST(Decommission, CancelWithDryRun_Is400AndCancelsNothing) {
   EXPECT_TRUE(f.broker.calls.empty());
 }
 
-TEST(Decommission, DryRunUnderContract3_HasOnlyRefusalsAsReasons) {
+TEST(Decommission, DryRun_HasOnlyRefusalsAsReasons) {
   Fixture f;
-  f.headers["X-Narad-Client"] = "test";
   f.broker.info.roles = {{"n3", "voter"}};
   f.broker.verdict = hopeless_n3();
   std::string body = f.post(cat(kN3, "?dry_run=true")).body;
@@ -308,20 +307,20 @@ TEST(Members, OBS_7_DEC_16_OneThatDrains_SaysWhatItWaitsFor) {
             R"({"rule":"ingress_backlog","detail":"its ingress WAL holds 7 messages",)"
             R"("hopeless":false,"code":"dispatch_backlog",)"
             R"("message":"its ingress WAL holds 7 messages"}]},)"
-            R"("decommission_blocked":["owns_partitions","ingress_backlog"]}],"leader")"))
+            R"("decommission_blocked":[{"code":"dispatch_backlog",)"
+            R"("message":"its ingress WAL holds 7 messages"}]}],"leader")"))
       << body;
   EXPECT_EQ(body.find("\"drain\":"), body.rfind("\"drain\":")) << "the others do not drain";
   f.broker.apply(metastore::Leaving{"n3", f.broker.view()->members.find("n3")->drain_id});
   f.broker.waiting.clear();
   body = f.get("/v1/cluster/members").body;
   EXPECT_TRUE(has(body, R"("drain":{"leaving":true,"partitions":0,"unused":0,"inbound":0,)"
-                        R"("reasons":[]},"decommission_blocked":[])"))
+                        R"("reasons":[]}}],"leader")"))
       << body;
 }
 
-TEST(Members, UnderContract3_DecommissionBlockedHasCodesOrIsAbsent) {
+TEST(Members, DecommissionBlocked_HasCodesOrIsAbsent) {
   Fixture f;
-  f.headers["X-Narad-Client"] = "test";
   f.broker.apply(metastore::RegisterMember{"n3", "h:1", "h:2", "b", {"d1"}, UnixMillis(1)});
   f.broker.apply(metastore::SetDraining{"n3", true});
   f.broker.waiting = {waiting_n3()};
@@ -354,16 +353,13 @@ TEST(Members, Detail_HasTheClockAndCertificatesOfNodesThatReportThem) {
 
 TEST(Members, Detail_HasEachNodesStatusOrTheReasonWhyNot) {
   Fixture f;
-  for (const char* id : {"n2", "n3", "n4", "n5"}) {
+  for (const char* id : {"n3", "n4", "n5"}) {
     f.broker.apply(metastore::RegisterMember{id, "h:1", "h:2", "b", {"d1"}, UnixMillis(1)});
   }
   f.broker.apply(metastore::MarkDead{"n4", f.broker.view()->members.find("n4")->stamp});
-  wire::MoveReports own, old, no_wal;
+  wire::MoveReports own, no_wal;
   own.ingress = wire::IngressStatus{true, 2, 7};
-  old.release = {"0.4.0", 4};
-  no_wal.release = {"0.5.0", 5};
   f.broker.reports = {{"n1", own},
-                      {"n2", old},
                       {"n3", Error(Errc::unreachable, "node n3 did not answer in 1.5s")},
                       {"n5", no_wal}};
   QuarantinedCopies kept = two_copies();
@@ -377,7 +373,6 @@ TEST(Members, Detail_HasEachNodesStatusOrTheReasonWhyNot) {
             R"("dir":"/d/topics/orders/p00003.quarantine","bytes":4096,"mod_time":")",
             format_rfc3339(kept.copies[0].modified),
             R"("},{"kind":"topic_incarnation","topic":"gone","partition":-1,)"),
-        cat(R"("status_error":"node n2 runs version 0.4.0, which does not report its status)"),
         cat(R"("status_error":"node n3 did not answer in 1.5s")"),
         cat(R"("status_error":"node n4 is dead")"),
         cat(R"("status_error":"the ingress WAL of node n5 is not open)")}) {
@@ -463,8 +458,6 @@ constexpr const char* kRemove = "/v1/cluster/members/n1/quarantine/remove?path=%
 
 struct WithStrandedCopy : Fixture {
   WithStrandedCopy() {
-    broker.apply(
-        metastore::RaiseFeatureLevel{kRecoveryFeatureLevel, broker.view()->versions.members});
     wire::CopyReport report;
     report.topic = "orders";
     report.complete = true;
@@ -503,7 +496,7 @@ TEST(RemoveCopy, WithStrandedRecords_Is409AndNamesTheSalvage) {
   EXPECT_TRUE(f.broker.copy_requests.back().accept_loss);
 }
 
-TEST(RemoveCopy, BadQueryOrLowFeatureLevel_ReachesNoNode) {
+TEST(RemoveCopy, BadQuery_ReachesNoNode) {
   WithStrandedCopy f;
   for (const std::string& query : {std::string("&accept_loss=yes"), std::string("&dryrun=1"),
                                    std::string("&path=x"), std::string(9000, 'x')}) {
@@ -511,9 +504,6 @@ TEST(RemoveCopy, BadQueryOrLowFeatureLevel_ReachesNoNode) {
   }
   EXPECT_EQ(f.post("/v1/cluster/members/n1/quarantine/remove").status, 400);
   EXPECT_TRUE(f.broker.copy_requests.empty());
-  Fixture old;
-  EXPECT_EQ(old.post(kRemove).status, 409);
-  EXPECT_TRUE(old.broker.copy_requests.empty());
 }
 
 // ---- plans ------------------------------------------------------------------------------------

@@ -28,7 +28,6 @@ struct Planning : SecuredFixture {
   Planning() : SecuredFixture(audited()) {
     NARAD_ASSERT(solo.run([this](Env&) { return security.audit().open(); }).has_value());
     as("admin");
-    apply(metastore::RaiseFeatureLevel{kPlansFeatureLevel, broker.view()->versions.members});
     topic("orders", R"(,"partitions":4)");
     for (std::uint32_t p = 0; p < 4; ++p) {
       apply(metastore::MarkUsed{"orders", row(p).incarnation, PartitionId(p), "n1", "d1"});
@@ -247,7 +246,6 @@ TEST(ExecutePlan, ReplicaChanges_CreateAChildInPlaceAndDetachItWithoutDeletingIt
 
 TEST(ExecutePlan, NewReplica_KeepsSettledMessagesAsItsParentDoes) {
   Planning f;
-  f.apply(metastore::RaiseFeatureLevel{kFreeingFeatureLevel, f.broker.view()->versions.members});
   ASSERT_EQ(f.patch("/v1/topics/orders", R"({"keep_acked_ms":5})").status, 200);
   PlanRequest more{{}, {{"orders", "copy"}}};
   for (std::uint32_t p = 0; p < 4; ++p) more.entries.push_back(to(p, "n3", "copy"));

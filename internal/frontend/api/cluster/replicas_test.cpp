@@ -44,15 +44,12 @@ struct CannedReplicas : operations::Replicas {
 
 // A cluster of n1, n2 and n3.
 struct ThreeMembers : CannedReplicas, Fixture {
-  explicit ThreeMembers(std::uint32_t default_factor = 1,
-                        std::uint64_t level = kReplicationFeatureLevel)
-      : Fixture(as_options(default_factor)) {
-    broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
+  explicit ThreeMembers(std::uint32_t default_factor = 1) : Fixture(as_options(default_factor)) {
     for (const char* id : {"n1", "n2", "n3"}) join(id, "d1");
   }
   void join(const std::string& id, const std::string& disk) {
     broker.apply(metastore::RegisterMember{
-        id, "h:1", "h:2", disk, {disk}, UnixMillis(1), "1.0.0", kReplicationFeatureLevel});
+        id, "h:1", "h:2", disk, {disk}, UnixMillis(1), "1.0.0", kSupportedFeatureLevel});
   }
   std::string create(std::string_view name, std::string_view fields) {
     const auto r = post("/v1/topics", cat(R"({"partitions":1,"name":")", name, '"', fields, '}'));
@@ -104,7 +101,6 @@ TEST(ReplicatedTopic, BadNumbers_AreRefusedWithTheirLimits) {
   EXPECT_THAT(f.create("orders", R"(,"replication_factor":4)"), responds(400, "cluster has 3"));
   ASSERT_THAT(f.create("orders", R"(,"replication_factor":2)"), responds(201, ""));
   EXPECT_THAT(f.change(R"({"min_in_sync":3})"), responds(400, "which is 2"));
-  EXPECT_THAT(f.change(R"({"replication_factor":3})"), responds(409, "feature level 8"));
 }
 
 TEST(ReplicatedTopic, Factor_IsChangedWithinItsLimits) {
@@ -115,9 +111,8 @@ TEST(ReplicatedTopic, Factor_IsChangedWithinItsLimits) {
   EXPECT_THAT(f.change(R"({"replication_factor":3})"), responds(200, R"("replication_factor":3)"));
 }
 
-TEST(ReplicatedTopic, BelowFeatureLevel7_OnlyOneCopyIsAccepted) {
-  ThreeMembers f(1, 6);
-  EXPECT_THAT(f.create("orders", R"(,"replication_factor":2)"), responds(409, "feature level 7"));
+TEST(ReplicatedTopic, OneCopy_MayBeAskedForByItsNumbers) {
+  ThreeMembers f;
   EXPECT_THAT(f.create("orders", R"(,"replication_factor":1,"min_in_sync":1)"), responds(201, ""));
   EXPECT_THAT(f.change(R"({"min_in_sync":1})"), responds(200, ""));
 }
@@ -171,7 +166,7 @@ Assignment row_with_c_behind() {
 }
 
 TEST(VerifyReplicas, Page_HasTheWorstResultAndFitsItsSchema) {
-  ThreeMembers f(3, kReplicaMovesFeatureLevel);
+  ThreeMembers f(3);
   const auto page = [&] {
     const std::string body = f.post("/v1/cluster/partitions/t/0/verify?page_token=a", "").body;
     expect_fits("ReplicaComparison", body);

@@ -17,7 +17,6 @@ struct Lost : SecuredFixture {
   Lost() : SecuredFixture(with_audit_file()) {
     NARAD_ASSERT(solo.run([this](Env&) { return security.audit().open(); }).has_value());
     as("admin");
-    broker.apply(metastore::RaiseFeatureLevel{3, broker.view()->versions.members});
     PartitionReset& r = broker.resets.emplace_back();
     r.partition = {"orders", PartitionId(3)};
     r.owner = "n2";
@@ -86,11 +85,6 @@ TEST(ResetRoute, PartitionHasObjects_SaysWhetherTheyAreKept) {
   EXPECT_EQ(f.broker.calls.back(), "reset orders/3 to  by admin from store");
   EXPECT_THAT(f.audit_log(), HasSubstr("(n2 to n1, except those in the object store)"));
   EXPECT_EQ(f.post(cat(kReset, "?accept_loss=1&from_store=yes")).status, 400);
-}
-
-TEST(ResetRoute, BelowFeatureLevelThree_Is409) {
-  Fixture f;
-  EXPECT_THAT(f.post(cat(kReset, "?accept_loss=1")).body, HasSubstr(R"("code":"upgrade_needed")"));
 }
 
 }  // namespace

@@ -27,10 +27,6 @@ Task<http::Response> set_throttle(Context& context, http::Request request) {
   if (!parsed) co_return fail(context.env.log, "set throttle", parsed.error());
   const Throttle wanted = parsed.value();
   call.target = wanted.gentle ? "gentle" : cat(wanted.rate.value_or(0), " bytes/s");
-  if (wanted.gentle && context.broker.view()->feature_level < kPlansFeatureLevel) {
-    auto refusal = co_await refuse_below_level(context, kPlansFeatureLevel);
-    if (refusal) co_return std::move(*refusal);
-  }
   auto change =
       wanted.gentle ? context.admin.set_moves_gentle() : context.admin.set_move_rate(wanted.rate);
   const auto answer = co_await std::move(change);

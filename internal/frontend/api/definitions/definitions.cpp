@@ -30,8 +30,7 @@ constexpr std::size_t kEntryBytesMax = metastore::kTopicSchemaBytesMax + (1 << 2
 constexpr json::Dialect kEntryFields{.wrong_kind = "expected {wanted}",
                                      .not_integer = "expected a whole number"};
 
-void write_topic_definition(json::Writer& w, const metastore::State& state,
-                            const metastore::TopicRow& row,
+void write_topic_definition(json::Writer& w, const metastore::TopicRow& row,
                             decltype(Options::check_queue_attribute) check) {
   Topic t = as_defined(row.topic);
   std::erase_if(t.annotations, [&](const Annotation& a) {
@@ -65,9 +64,9 @@ void write_topic_definition(json::Writer& w, const metastore::State& state,
   // These are written even if they are off. An import would otherwise give a new topic the default
   // of keep_acked_ms, and would not remove a limit that was set since.
   for (const TopicSetting& setting : metastore::appended_settings()) {
+    if (setting.name == "ordered") continue;  // it cannot be changed
     const bool is_left = setting.kind == metastore::SettingKind::replay || !setting.field.get(t);
-    if (is_left && setting.level >= kFreeingFeatureLevel && state.feature_level >= setting.level)
-      write_settings(w, t, {&setting, 1});
+    if (is_left) write_settings(w, t, {&setting, 1});
   }
   write_annotations(w, t.annotations);
   w.end_object();
@@ -324,7 +323,7 @@ std::string encode_definitions(const metastore::State& state, bool with_secrets,
                                decltype(Options::check_queue_attribute) check) {
   json::Writer w;
   w.begin_object().member("version", kDefinitionsVersion).key("topics").begin_array();
-  state.topics.for_each([&](const auto& row) { write_topic_definition(w, state, *row, check); });
+  state.topics.for_each([&](const auto& row) { write_topic_definition(w, *row, check); });
   w.end_array().key("users").begin_array();
   state.users.for_each([&](const auto& user) { write_user_definition(w, *user, with_secrets); });
   return w.end_array().end_object().take() + '\n';

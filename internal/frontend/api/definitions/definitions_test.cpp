@@ -15,11 +15,7 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 struct Defined : SecuredFixture {
-  Defined() {
-    broker.apply(
-        metastore::RaiseFeatureLevel{kFairQueueFeatureLevel, broker.view()->versions.members});
-    as("admin");
-  }
+  Defined() { as("admin"); }
   std::string exported(std::string_view query = "") {
     return post(cat("/v1/cluster/export", query)).body;
   }

@@ -12,6 +12,7 @@
 #include "internal/security/password.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/words.h"
+#include "pkg/http/ascii.h"
 #include "pkg/json/text.h"
 
 namespace narad::api {
@@ -96,6 +97,28 @@ std::vector<const TopicDefinition*> targets_first(const metastore::State& state,
   return order;
 }
 
+std::string folded_name(std::string name) {
+  std::ranges::transform(name, name.begin(), http::to_lower);
+  return name;
+}
+
+// Returns, in lower case, the names that `topics` has in several spellings, and the cluster in no
+// other. Releases before 0.16.0 could create such topics, so their exports and backups have them.
+std::set<std::string> names_spelled_twice(const metastore::State& state,
+                                          const std::vector<TopicDefinition>& topics) {
+  std::set<std::string_view> exact;
+  std::set<std::string> folded, twice;
+  for (const TopicDefinition& t : topics) {
+    exact.insert(t.name);
+    if (!folded.insert(folded_name(t.name)).second) twice.insert(folded_name(t.name));
+  }
+  if (twice.empty()) return twice;
+  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
+    if (!exact.contains(row->topic.name)) twice.erase(folded_name(row->topic.name));
+  });
+  return twice;
+}
+
 }  // namespace
 
 Task<void> drop_unusable_attributes(Context& context, Definitions& wanted) {
@@ -132,6 +155,7 @@ Task<Result<void>> Importer::run(const Definitions& wanted, std::optional<Deadli
     if (!done) co_return done.error().with_context(cat(user.where, ": user ", user.username));
   }
   const std::vector<const TopicDefinition*> topics = targets_first(*view(), wanted.topics);
+  spelled_twice_ = names_spelled_twice(*view(), wanted.topics);
   // A child is attached last, because it may need the parent's new retention, or the end of a
   // dead-letter link.
   for (const auto step :
@@ -251,7 +275,7 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
   if (wanted.replica) body.settings.ordering = {};
   body.settings.retries.max_deliveries.reset();
   body.settings.retries.dead_letter_topic.reset();
-  add_default_backoff(context_.options, *view(), body.settings.retries);
+  add_default_backoff(body.settings.retries);
   NARAD_TRY(metastore::ChildSpec resolved,
             resolve_create(std::move(body), context_.options, kDefinitions));
   metastore::TopicSpec spec = std::move(resolved.topic);
@@ -261,11 +285,11 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
   if (!spec.owner.empty()) {
     NARAD_TRY(validate_username(spec.owner));
   }
-  spec.check_letter_case = context_.options.contract_3;
+  spec.check_letter_case = !spelled_twice_.contains(folded_name(wanted.name));
   if (!wanted.settings.keep_acked) {
     const auto original = wanted.replica ? view()->topics.get(wanted.parent) : nullptr;
-    spec.keep_acked = original ? metastore::default_keep_acked(*view(), spec, &original->topic)
-                               : default_keep_acked(context_.options, *view(), spec);
+    spec.keep_acked = original ? metastore::default_keep_acked(spec, &original->topic)
+                               : keep_acked_of_new_topic(spec);
   }
   return spec;
 }
@@ -300,7 +324,7 @@ Task<Result<void>> Importer::match_schemas(const TopicDefinition& wanted) {
     NARAD_CO_TRY(const schemas::SchemaPtr compiled,
                  co_await context_.schemas.compile_new(next->text, next->strict, false));
     if (has_history) {
-      NewSchema schema{next->text, next->strict, false, compiled, {}};
+      NewSchema schema{next->text, next->strict, compiled, {}};
       NARAD_CO_TRY(const bool differs, co_await compare_schema(context_, row, std::move(schema)));
       if (!differs) continue;
     }
@@ -411,7 +435,7 @@ Task<Result<void>> Importer::match_dead_letters(const TopicDefinition& wanted) {
   std::string changes = reduce_to_changes(patch, row->topic);
   if (changes.empty()) co_return ok();
   if (!patch.retries.dead_letter_topic.value_or("").empty())
-    patch.retries.dead_letter_user = security::link_maker(caller_, *view());
+    patch.retries.dead_letter_user = security::name_of(caller_);
   co_return co_await alter(wanted.name, std::move(patch), std::move(changes));
 }
 

@@ -1,6 +1,9 @@
 #pragma once
 // Importer makes a cluster match its definitions. It creates and changes, but deletes no topic,
 // user, key, schema or child link. Runs on the node's event loop.
+#include <set>
+#include <string>
+
 #include "internal/frontend/api/definitions/definitions.h"
 #include "internal/frontend/api/routes.h"
 #include "pkg/async/timeout.h"
@@ -70,6 +73,7 @@ class Importer {
   bool counts_expiring_ = false;
   bool changes_only_paused_ = false;
   std::optional<Deadline> count_until_;
+  std::set<std::string> spelled_twice_;  // see names_spelled_twice()
   ImportReport report_;
 };
 

@@ -84,11 +84,11 @@ std::string_view gone_code(const Error& error) {
   return is_already_acked(error) ? "already_acked" : "lease_lost";
 }
 
-// Under contract 3, 502 means that the owner may have applied the request. A request that never
-// left this node gets 503.
-Error for_contract(const Error& error, bool contract_3) {
+// 502 means that the owner may have applied the request. A request that never left this node gets
+// 503.
+Error as_reported(const Error& error) {
   const bool not_sent = error.code() == Errc::unreachable && error.has(kNotSent);
-  return contract_3 && not_sent ? error.with_code(Errc::owner_down) : error;
+  return not_sent ? error.with_code(Errc::owner_down) : error;
 }
 
 http::Response refuse_single(LogSink& log, SettleMode mode, const Error& error) {
@@ -98,29 +98,10 @@ http::Response refuse_single(LogSink& log, SettleMode mode, const Error& error) 
   return http::json_response(410, w.take() + "\n");
 }
 
-// Returns the feature level that the owner needs for this, if the cluster is below it.
-std::optional<std::uint64_t> level_lacking(const Context& context, const Settlement& how) {
-  if (how.snoozes() && context.broker.view()->feature_level < kCausesFeatureLevel)
-    return kCausesFeatureLevel;
-  const bool needs_clients_level = how.delay || how.mode == SettleMode::release;
-  if (!needs_clients_level && !how.needs_queue_level()) return std::nullopt;
-  const std::uint64_t level = how.needs_queue_level() ? kQueueFeatureLevel : kClientsFeatureLevel;
-  return context.broker.view()->feature_level < level ? std::optional(level) : std::nullopt;
-}
-
 // A late ack would unlock a key under its new holder, and a late extend would add a second holder.
 // So an ordered topic settles only live leases.
 void drop_late_if_ordered(const Topic& topic, Settlement& how) {
   if (topic.ordering.ordered) how.late = false;
-}
-
-// An earlier release ignored the reason of a nack, so the nack must work without the feature level.
-void drop_unknown_reason(const Context& context, const http::Request& request, Settlement& how) {
-  if (how.mode != SettleMode::nack || how.reason.empty() ||
-      context.broker.view()->feature_level >= kCausesFeatureLevel)
-    return;
-  how.reason.clear();
-  call_of(request).add_ignored("reason");
 }
 
 // Such an extend shortens a longer lease.
@@ -167,7 +148,7 @@ void log_first_internal_error(LogSink& log, std::string_view op,
 
 AckOutcome outcome_of(const Result<void>& result) {
   if (result) return AckOutcome::acked;
-  const Error error = for_contract(result.error(), true);
+  const Error error = as_reported(result.error());
   if (error.code() == Errc::unknown_outcome) return AckOutcome::unknown;
   switch (status_of(error.code())) {
     case 400:
@@ -220,15 +201,10 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
                     : parse_settle_batch(request.body);
   if (!parsed) co_return fail(log, "ack", parsed.error());
   SettleBatch batch = std::move(parsed.value());
-  if (const auto level = level_lacking(context, batch.how)) {
-    auto refusal = co_await refuse_below_level(context, *level);
-    if (refusal) co_return std::move(*refusal);
-  }
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
   drop_late_if_ordered(row->topic, batch.how);
-  drop_unknown_reason(context, request, batch.how);
   note_default_length(request, row->topic, batch.how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, batch.how);
   HandleList list;
@@ -240,7 +216,6 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
                                                     std::exchange(list.handles, {}), batch.how);
   }
   outcomes = list.with_malformed(std::move(outcomes));
-  const bool contract_3 = uses_contract_3(context, request);
   const std::string_view op = op_of(batch.how.mode);
   log_first_internal_error(log, op, outcomes);
   json::Writer w;
@@ -253,7 +228,7 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
     if (outcome) {
       w.member("status", 204);
     } else {
-      write_failure(w, form, for_contract(outcome.error(), contract_3), op);
+      write_failure(w, form, as_reported(outcome.error()), op);
     }
     w.end_object();
   }
@@ -301,10 +276,8 @@ Task<AckReport> apply_acks(Context& context, const Topic& topic, HandleList list
 
 Task<http::Response> ack(Context& context, http::Request request) {
   LogSink& log = context.env.log;
-  if (context.options.job_defaults) {
-    const Result<void> clear = check_clear_outcome(http::Query(request.query()));
-    if (!clear) co_return fail(log, "ack", clear.error());
-  }
+  if (const Result<void> clear = check_clear_outcome(http::Query(request.query())); !clear)
+    co_return fail(log, "ack", clear.error());
   if (!request.body.empty() && http::Query(request.query()).count("receipt_handle") == 0) {
     if (request.body.size() > kListBytesMax) co_return too_large();
     co_return co_await settle_each(context, request, Form::list);
@@ -312,22 +285,16 @@ Task<http::Response> ack(Context& context, http::Request request) {
   auto query = parse_settle_query(http::Query(request.query()));
   if (!query) co_return fail(log, "ack", query.error());
   Settlement& how = query.value().how;
-  if (const auto level = level_lacking(context, how)) {
-    auto refusal = co_await refuse_below_level(context, *level);
-    if (refusal) co_return std::move(*refusal);
-  }
   const std::string name(request.match.param("topic"));
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
   drop_late_if_ordered(row->topic, how);
-  drop_unknown_reason(context, request, how);
   note_default_length(request, row->topic, how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, how);
   auto settled =
       co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, how);
   if (settled) co_return with_lease_end(http::empty_response(204), lease_end);
-  co_return refuse_single(log, how.mode,
-                          for_contract(settled.error(), uses_contract_3(context, request)));
+  co_return refuse_single(log, how.mode, as_reported(settled.error()));
 }
 
 Task<http::Response> ack_batch(Context& context, http::Request request) {

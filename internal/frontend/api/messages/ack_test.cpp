@@ -146,16 +146,12 @@ TEST(Ack, HandleList_HasLimits) {
   EXPECT_EQ(f.broker.settled.back().second, SettleMode::extend);
 }
 
-TEST(Ack, Delay_NeedsANackAndFeatureLevel5) {
+TEST(Ack, Delay_NeedsANack) {
   Fixture f;
   f.topic("orders");
   const std::string one = "/v1/topics/orders/ack?receipt_handle=0:0:1";
   const std::string batch = "/v1/topics/orders/ack:batch";
   const std::string delayed = R"({"mode":"nack","handles":["0:0:1"],"delay":"12h"})";
-  EXPECT_EQ(f.post(one + "&extend=0&delay=30s").status, 409);
-  EXPECT_EQ(f.post(batch, delayed).status, 409);
-  f.broker.apply(
-      metastore::RaiseFeatureLevel{kClientsFeatureLevel, f.broker.view()->versions.members});
   for (const char* bad : {"&delay=1s", "&extend=1&delay=1s", "&extend=0&delay=-1s",
                           "&extend=0&delay=12h1ms", "&extend=0&delay=soon"}) {
     EXPECT_EQ(f.post(one + bad).status, 400) << bad;
@@ -172,14 +168,12 @@ TEST(Ack, Delay_NeedsANackAndFeatureLevel5) {
   EXPECT_EQ(f.broker.last_delay, std::chrono::seconds(0));
 }
 
-TEST(Ack, NotSentToTheOwner_Is503UnderContract3) {
+TEST(Ack, NotSentToTheOwner_Is503) {
   Fixture f;
   f.topic("orders");
   f.broker.refuse_settle.emplace("0:0:1",
                                  Error(Errc::unreachable, "refused").with_reason(kNotSent));
   f.broker.refuse_settle.emplace("0:0:2", Error(Errc::unreachable, "timed out"));
-  EXPECT_EQ(f.post("/v1/topics/orders/ack?receipt_handle=0:0:1").status, 502);
-  f.headers["X-Narad-Client"] = "test";
   const auto response = f.post("/v1/topics/orders/ack?receipt_handle=0:0:1");
   EXPECT_EQ(response.status, 503);
   EXPECT_EQ(response.headers.get("Retry-After"), "1");

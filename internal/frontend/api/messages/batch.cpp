@@ -28,9 +28,8 @@ Error message_too_large() {
 }
 
 // The rules that hold for a record however it was written.
-Result<void> check_record(std::string_view key, KeyRule rule, std::string_view value) {
+Result<void> check_record(std::string_view key, std::string_view value) {
   if (key.size() > kKeyBytesMax) return bad_input(cat("key over ", kKeyBytesMax, " bytes"));
-  if (rule == KeyRule::text && !is_utf8(key)) return bad_input("key is not valid UTF-8");
   if (value.empty()) return bad_input("message required");
   if (value.size() > kMessageBytesMax) return message_too_large();
   return ok();
@@ -52,7 +51,7 @@ Result<bool> switch_field(std::string_view name, std::optional<json::Value> valu
   return value->as_bool();
 }
 
-Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
+Result<BatchRecord> parse_line(std::string_view line) {
   NARAD_TRY(check_json_size(line));
   auto document = json::Document::parse(std::string(line), json::kPayloadDepthMax);
   if (!document) return bad_input(cat("invalid json: ", document.error().text()));
@@ -82,7 +81,6 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
     *field = m.value;
   }
   BatchRecord record;
-  record.key_rule = key_base64 ? KeyRule::exact : rule;
   if (key && key_base64) return bad_input("give key or key_base64, not both");
   if (key_base64) {
     NARAD_TRY(record.key, base64_field("key_base64", *key_base64));
@@ -97,7 +95,7 @@ Result<BatchRecord> parse_line(std::string_view line, KeyRule rule) {
   } else {
     NARAD_TRY(record.value, base64_field("value_base64", *value_base64));
   }
-  NARAD_TRY(check_record(record.key, record.key_rule, record.value));
+  NARAD_TRY(check_record(record.key, record.value));
   for (const auto& [field, given] :
        {std::pair(ExtraField::headers, headers), std::pair(ExtraField::delay_ms, delay_ms),
         std::pair(ExtraField::deliver_at, deliver_at), std::pair(ExtraField::id, id),
@@ -120,7 +118,7 @@ Result<std::chrono::milliseconds> checked_delay(std::optional<std::uint64_t> ms)
   return delay_out_of_range();
 }
 
-Result<BatchRecord> take_binary_record(ByteReader& reader, KeyRule rule, bool with_headers) {
+Result<BatchRecord> take_binary_record(ByteReader& reader, bool with_headers) {
   const std::uint32_t key_bytes = reader.u32();
   const std::uint32_t value_bytes = reader.u32();
   const std::uint32_t headers_bytes = with_headers ? reader.u32() : 0;
@@ -131,8 +129,8 @@ Result<BatchRecord> take_binary_record(ByteReader& reader, KeyRule rule, bool wi
   const std::string_view headers = with_headers ? as_chars(reader.bytes(headers_bytes)) : "";
   const std::string_view id = with_headers ? as_chars(reader.bytes(id_bytes)) : "";
   if (!reader.ok()) return bad_input("the record is truncated");
-  NARAD_TRY(check_record(key, rule, value));
-  BatchRecord record{std::string(key), std::string(value), rule};
+  NARAD_TRY(check_record(key, value));
+  BatchRecord record{std::string(key), std::string(value)};
   if (!with_headers) return record;
   NARAD_TRY(record.headers, formats::parse_binary_headers(headers));
   if (delay_ms != 0) {
@@ -238,7 +236,7 @@ Error about_record(const Error& error, BatchFormat format, std::size_t index, st
   return numbered.with_context(cat("record ", index + 1, ": line ", line));
 }
 
-Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRule rule) {
+Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body) {
   const bool with_headers = body.starts_with(kMagicWithHeaders);
   if (!with_headers && !body.starts_with(kMagic)) {
     return bad_input("not a batch: it must begin with NRB1 or NRB2");
@@ -252,7 +250,7 @@ Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRu
   // Never more than the bytes at hand can hold.
   records.reserve(std::min<std::size_t>(count, reader.remaining() / kRecordBytesMin));
   for (std::size_t i = 0; i < count; ++i) {
-    auto record = take_binary_record(reader, rule, with_headers);
+    auto record = take_binary_record(reader, with_headers);
     if (!record) return about_record(record.error(), BatchFormat::binary, i);
     records.push_back(std::move(record.value()));
   }
@@ -262,7 +260,7 @@ Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body, KeyRu
   return records;
 }
 
-Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body, KeyRule rule) {
+Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body) {
   std::vector<BatchRecord> records;
   for (std::uint32_t number = 1; !body.empty(); ++number) {
     const std::size_t end = std::min(body.find('\n'), body.size());
@@ -273,7 +271,7 @@ Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body, KeyRu
     if (records.size() == kBatchRecordsMax) return too_many();
     auto record = records.empty() && line[first] == '['
                       ? Result<BatchRecord>(array_instead_of_lines())
-                      : parse_line(line, rule);
+                      : parse_line(line);
     if (!record) {
       return about_record(record.error(), BatchFormat::ndjson, records.size(), number);
     }

@@ -36,16 +36,9 @@ enum class BatchFormat : std::uint8_t { binary, ndjson, json };
 
 inline constexpr std::size_t kJsonBatchMessagesMax = 1'000;
 
-// How the server treats a key.
-enum class KeyRule : std::uint8_t {
-  text,   // it must be UTF-8, and an empty one is replaced by a generated key
-  exact,  // it may be any bytes, and an empty one means that the message has no key
-};
-
 struct BatchRecord {
-  std::string key;
-  std::string value;  // 1 to kMessageBytesMax bytes
-  KeyRule key_rule = KeyRule::text;
+  std::string key;                           // any bytes; empty: the message has no key
+  std::string value;                         // 1 to kMessageBytesMax bytes
   std::uint32_t line = 0;                    // ndjson only; counted from 1
   std::optional<std::uint64_t> partition{};  // json only; not yet checked against the topic
   MessageHeaders headers = {};
@@ -57,16 +50,13 @@ struct BatchRecord {
   bool chosen_key = false;                     // see MessageAttributes
   std::vector<DeadLetterOrigin> origins = {};  // ndjson only
   bool returned = false;       // ndjson only: the topic and its children have had the message
-  bool generated_key = false;  // ndjson only: a node has generated the key
+  bool generated_key = false;  // ndjson only: a node before release 0.16.0 has generated the key
   // What accept() has learned from a topic with a deduplication window.
   bool duplicate = false;
   Offset offset{0};
 
   bool is_delayed() const { return delay && delay->count() > 0; }
   bool has_large_headers() const { return bytes_of(headers) > kHeadersBytesMax; }
-  bool needs_queue_level() const {
-    return !headers.empty() || is_delayed() || !id.empty() || !origins.empty() || returned;
-  }
 };
 
 // Fails with too_large if the text cannot be a valid record. Call it before parsing, because the
@@ -74,17 +64,14 @@ struct BatchRecord {
 Result<void> check_json_size(std::string_view json);
 
 // Says that `error` is about the record at `index`, which counts from 0. The text then begins with
-// "record 1" (binary), "record 1: line 3" (ndjson) or "message 0" (json). Older clients parse that.
+// "record 1" (binary), "record 1: line 3" (ndjson) or "message 0" (json).
 Error about_record(const Error& error, BatchFormat format, std::size_t index,
                    std::uint32_t line = 0);
 
-// Errors: invalid_argument (malformed, an empty batch or value, a key that is over kKeyBytesMax or
-// breaks its rule, too many records) or too_large (a value over kMessageBytesMax).
-// `key_base64` and all keys of the json format follow KeyRule::exact.
-Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body,
-                                                    KeyRule rule = KeyRule::text);
-Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body,
-                                                    KeyRule rule = KeyRule::text);
+// Errors: invalid_argument (malformed, an empty batch or value, a key over kKeyBytesMax, too many
+// records) or too_large (a value over kMessageBytesMax).
+Result<std::vector<BatchRecord>> parse_binary_batch(std::string_view body);
+Result<std::vector<BatchRecord>> parse_ndjson_batch(std::string_view body);
 Result<std::vector<BatchRecord>> parse_json_batch(std::string_view body);
 
 // Reads one of these fields of either JSON format, in this order. Null leaves it out.

@@ -44,8 +44,6 @@ TEST(BinaryBatch, Limits_AreEnforcedBeforeAnythingIsAllocated) {
             "invalid_argument: record 1: the record is truncated");
   EXPECT_EQ(problem(parse_binary_batch("NRB1" + u32(1) + record("k", ""))),
             "invalid_argument: record 1: message required");
-  EXPECT_EQ(problem(parse_binary_batch("NRB1" + u32(1) + record("\xff", "v"))),
-            "invalid_argument: record 1: key is not valid UTF-8");
   EXPECT_EQ(problem(parse_binary_batch("NRB1" + u32(1) + record(std::string(65'537, 'k'), "v"))),
             "invalid_argument: record 1: key over 65536 bytes");
   const std::string mebibyte(kMessageBytesMax, 'v');
@@ -99,13 +97,13 @@ TEST(NdjsonBatch, JsonArray_IsRecognised) {
   }
 }
 
-TEST(NdjsonBatch, KeyBase64_IsExactUnderEitherRule) {
+TEST(NdjsonBatch, KeyBase64_MayBeAnyBytesOrNone) {
   const auto parsed = parse_ndjson_batch(
       "{\"key_base64\":\"/wA=\",\"value\":1}\n{\"key_base64\":\"\",\"value\":2}\n{\"value\":3}");
   ASSERT_TRUE(parsed) << problem(parsed);
   EXPECT_EQ(parsed.value()[0].key, std::string("\xff\0", 2));
-  EXPECT_EQ(parsed.value()[1].key_rule, KeyRule::exact);
-  EXPECT_EQ(parsed.value()[2].key_rule, KeyRule::text);
+  EXPECT_EQ(parsed.value()[1].key, "");
+  EXPECT_EQ(parsed.value()[2].key, "");
   EXPECT_EQ(problem(parse_ndjson_batch(R"({"key":"a","key_base64":"","value":1})")),
             "invalid_argument: record 1: line 1: give key or key_base64, not both");
   EXPECT_EQ(problem(parse_ndjson_batch(R"({"key_base64":"a","value":1})")),

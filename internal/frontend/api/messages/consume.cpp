@@ -57,14 +57,7 @@ struct Shape {
   std::uint64_t bytes_max = std::numeric_limits<std::uint64_t>::max();  // of the body
 };
 constexpr Shape kPlain{"", '\n', "\n"};  // one object, or NDJSON lines
-constexpr Shape kArray{"[", ',', "]\n"};
 constexpr Shape kWrapped{R"({"messages":[)", ',', "]}\n", 4 << 20, 8 << 20};
-
-const Shape& shape_of(const Context& context, const http::Request& request,
-                      const ConsumeQuery& query, formats::MessageFormat format) {
-  if (!query.max || format.lines) return kPlain;
-  return uses_contract_3(context, request) ? kWrapped : kArray;
-}
 
 // Returns a 200 with the messages, and removes the included ones from `messages`. The body stays
 // within `budget` bytes. Only its first message may exceed the shape's limit.
@@ -207,32 +200,9 @@ ConsumeRequest lease_request(const Topic& topic, std::optional<PartitionId> part
   return wanted;
 }
 
-bool lacks_queue_level(const Context& context, const ConsumeQuery& query) {
-  return query.visibility && context.broker.view()->feature_level < kQueueFeatureLevel;
-}
-
 bool has_other_body_type(const http::Request& request) {
   return request.method == http::Method::post && !request.body.empty() &&
          (check_json_type(request) || is_encoded(request));
-}
-
-bool needs_preparation(const Context& context, const http::Request& request,
-                       const ConsumeQuery& query) {
-  return has_other_body_type(request) || lacks_queue_level(context, query);
-}
-
-// Decodes the body and checks the feature level. Returns a refusal, if any.
-Task<std::optional<http::Response>> prepare(Context& context, http::Request& request,
-                                            const ConsumeQuery& query) {
-  std::optional<http::Response> refusal;
-  if (has_other_body_type(request)) {
-    refusal = check_json_type(request);
-    if (!refusal) refusal = co_await decode_body(context, request, kConsumeBodyBytesMax);
-  }
-  if (!refusal && lacks_queue_level(context, query)) {
-    refusal = co_await refuse_below_level(context, kQueueFeatureLevel);
-  }
-  co_return refusal;
 }
 
 Task<http::Response> replay(Context& context, const Topic& topic, ReplayRequest wanted,
@@ -259,8 +229,9 @@ Task<http::Response> consume(Context& context, http::Request request) {
   if (!parsed) co_return finished(fail(log, "consume", parsed.error()), {});
   const ConsumeQuery query = parsed.value();
   const bool is_post = request.method == http::Method::post;
-  if (needs_preparation(context, request, query)) {
-    auto refusal = co_await prepare(context, request, query);
+  if (has_other_body_type(request)) {
+    auto refusal = check_json_type(request);
+    if (!refusal) refusal = co_await decode_body(context, request, kConsumeBodyBytesMax);
     if (refusal) co_return finished(std::move(*refusal), query);
   }
   Result<HandleList> handles = is_post ? take_acks(request) : HandleList();
@@ -289,7 +260,7 @@ Task<http::Response> consume(Context& context, http::Request request) {
   }
   const bool binary = query.max && accepts_binary(request, row->topic);
   const Topic* for_version_2 = binary && accepts_ids(request) ? &row->topic : nullptr;
-  const Shape& shape = shape_of(context, request, query, format);
+  const Shape& shape = query.max && !format.lines ? kWrapped : kPlain;
   ConsumeRequest wanted = lease_request(row->topic, partition, query);
   wanted.bytes_max = (binary ? kWrapped : shape).lease_bytes_max;
   // The client must learn of such a failure while the lease is still live.

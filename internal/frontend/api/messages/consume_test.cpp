@@ -101,13 +101,13 @@ TEST(Consume, Max_AnswersAListEvenOfOne) {
   auto response = f.get("/v1/topics/orders/consume?max=2");
   EXPECT_EQ(
       without_ids(response.body),
-      R"([{"topic":"orders","partition":0,"offset":4,"payload":1,"timestamp":1783615560,)"
+      R"({"messages":[{"topic":"orders","partition":0,"offset":4,"payload":1,"timestamp":1783615560,)"
       R"("receipt_handle":"0:4:1","delivery_count":1},{"topic":"orders","partition":1,"offset":9,"key":"k",)"
-      R"("payload":"text","timestamp":1783615560,"receipt_handle":"1:9:2","delivery_count":1}])"
+      R"("payload":"text","timestamp":1783615560,"receipt_handle":"1:9:2","delivery_count":1}]})"
       "\n");
   f.broker.queue.push_back(leased(0, 5, 3, "", "1"));
   response = f.get("/v1/topics/orders/consume?max=1");
-  EXPECT_TRUE(response.body.starts_with("[{") && response.body.ends_with("}]\n"));
+  EXPECT_TRUE(response.body.starts_with(R"({"messages":[{)") && response.body.ends_with("}]}\n"));
 }
 
 TEST(Consume, AcceptWithoutLikingForLines_AnswersJson) {
@@ -276,27 +276,24 @@ TEST(Consume, BinaryKeyAndDeliveryCount_AreInTheMessage) {
   EXPECT_TRUE(without_ids(f.get("/v1/topics/t/consume").body).ends_with("\"0:1:2\"}\n"));
 }
 
-TEST(Consume, MaxWithContract3_WrapsTheListUnlessLinesAreAccepted) {
+TEST(Consume, Max_WrapsTheListUnlessLinesAreAccepted) {
   Fixture f;
   f.topic("t");
   const auto consume = [&](const char* query) {
     f.broker.queue = {leased(0, 1, 2, "", "1"), leased(0, 2, 3, "", "2")};
     return f.get(cat("/v1/topics/t/consume", query)).body;
   };
-  const std::string array = consume("?max=2"), single = consume("");
+  const std::string single = consume("");
   EXPECT_EQ(f.broker.consumes[0].bytes_max, 0u);
-  f.headers["X-Narad-Client"] = "test";
-  EXPECT_EQ(consume("?max=2"), cat("{\"messages\":", array.substr(0, array.size() - 1), "}\n"));
+  EXPECT_EQ(consume("?max=1"), cat("{\"messages\":[", single.substr(0, single.size() - 1), "]}\n"));
   EXPECT_EQ(f.broker.consumes.back().bytes_max, 4u << 20);
-  EXPECT_EQ(consume(""), single);
   f.headers["Accept"] = "application/x-ndjson";
   EXPECT_EQ(consume("?max=1"), single);
 }
 
-TEST(Consume, MaxWithContract3_SendsAtMost8MiBButAlwaysOneMessage) {
+TEST(Consume, Max_SendsAtMost8MiBButAlwaysOneMessage) {
   Fixture f;
   f.topic("t");
-  f.headers["X-Narad-Client"] = "test";
   // In JSON, each of these bytes takes six.
   for (const std::size_t bytes : {std::size_t{1} << 20, std::size_t{2} << 20}) {
     f.broker.settled.clear();
@@ -346,6 +343,7 @@ Task<void> consume_meanwhile(Fixture* f, std::string target, http::Response* res
   request.method = http::Method::get;
   request.target = std::move(target);
   request.peer = std::make_shared<const Endpoint>(Endpoint{"127.0.0.1", 1});
+  request.headers.add("X-Narad-Client", f->client);
   request.match = f->api->router().match(request.method, request.path());
   if (f->broker.consumes.size() == 1) *response = co_await f->api->handle(std::move(request));
 }
@@ -489,10 +487,9 @@ TEST(ConsumeWithAcks, Get_NeverAcksAndSaysSo) {
   EXPECT_TRUE(f.broker.settled.empty());
 }
 
-TEST(ConsumeWithAcks, UnderContract3_NeedsATypeThatAFormCannotSend) {
-  Options options;
-  options.contract_3 = true;
-  Fixture f(options);
+TEST(ConsumeWithAcks, WithoutTheClientHeader_NeedsATypeThatAFormCannotSend) {
+  Fixture f;
+  f.client.clear();
   f.headers["Content-Type"] = "application/json";
   f.topic("t");
   EXPECT_EQ(f.post(cat(kConsume, "?max=2"), kOneAck).status, 204);
@@ -508,6 +505,7 @@ Task<void> ack_meanwhile(Fixture* f, http::Response* response) {
   request.target = kConsume;
   request.body = kOneAck;
   request.peer = std::make_shared<const Endpoint>(Endpoint{"127.0.0.1", 4243});
+  request.headers.add("X-Narad-Client", f->client);
   request.match = f->api->router().match(request.method, request.path());
   *response = co_await f->api->handle(std::move(request));
 }

@@ -1,7 +1,5 @@
 #include "internal/frontend/api/messages/destination.h"
 
-#include <array>
-#include <charconv>
 #include <set>
 
 #include "internal/core/model/queues/key_scan.h"
@@ -15,15 +13,6 @@ namespace narad::api {
 namespace {
 
 constexpr Nanos kLimitFiguresInterval = std::chrono::milliseconds(500);
-
-// Generates a key for a message without one: "key-1", "key-2", … "key-a", from a per-process
-// counter in base 36.
-std::string next_key(Context& context) {
-  std::array<char, 20> key{'k', 'e', 'y', '-'};
-  auto [end, ec] =
-      std::to_chars(key.data() + 4, key.data() + key.size(), ++context.generated_keys, 36);
-  return {key.data(), end};
-}
 
 // Returns the topic's partitions in turn. The first is chosen at random, so that nodes do not all
 // begin with the same one.
@@ -87,10 +76,6 @@ Result<Destination> find_destination(Context& context, const std::string& name, 
     context.http_metrics.rejected(name, "delayed_child");
     return Error(Errc::conflict, "direct produce to a delayed child topic is not allowed");
   }
-  to.exact_keys = view->feature_level >= kClientsFeatureLevel;
-  to.stores_ids = view->feature_level >= kQueueFeatureLevel;
-  to.long_delays = view->feature_level >= kOneMessageFeatureLevel;
-  to.may_be_fair = view->feature_level >= kFairTopicsFeatureLevel;
   return to;
 }
 
@@ -147,23 +132,21 @@ Result<void> check_ordering_rules(const Destination& to, const BatchRecord& reco
 
 void place(Context& context, const Destination& to, BatchRecord& record, UnixMillis now) {
   const Topic& topic = to.row->topic;
-  if (to.stores_ids && record.id.empty()) {
+  if (record.id.empty()) {
     if (!context.ids)
       context.ids = MessageIdSource{context.env.random.next(), context.env.random.next()};
     record.id = context.ids->next(now);
     record.id_is_new = true;
   }
   // The topic or one of its children may be fair, now or later.
-  record.chosen_key = to.may_be_fair && !record.generated_key && looks_generated(record.key);
-  // A repeat must reach the same partition, so it gets neither a generated key nor a turn.
+  record.chosen_key = !record.generated_key && looks_generated(record.key);
+  // A repeat must reach the same partition, so it gets no turn.
   if (to.ordering().deduplicates() && record.key.empty()) {
     const std::string& own = record.deduplication_id;
     record.partition =
         partition_of_key(own.empty() ? to_string(record.id) : own, topic.partitions).value();
     return;
   }
-  const bool may_lack_key = record.key_rule == KeyRule::exact && to.exact_keys;
-  if (record.key.empty() && !may_lack_key) record.key = next_key(context);
   if (record.partition) return;
   const PartitionId partition = record.key.empty() ? next_partition(context, to)
                                                    : partition_of_key(record.key, topic.partitions);

@@ -11,12 +11,6 @@ namespace narad::api {
 // The topic's row, looked up once per request.
 struct Destination {
   metastore::TopicRowPtr row;
-  // Whether all members support KeyRule::exact. An older owner refuses to commit a message without
-  // a key, and an older node gives consumers U+FFFD for the bytes of a key that are not UTF-8.
-  bool exact_keys = false;
-  bool stores_ids = false;   // and headers and delays
-  bool long_delays = false;  // beyond kShortDelayMax
-  bool may_be_fair = false;  // the cluster has the feature level of fair topics
   // The topic has held the records before. Fan-out and dead letters bypass the checks of a produce,
   // so its schema, its need for keys and the retention of its children do not apply.
   bool restores = false;

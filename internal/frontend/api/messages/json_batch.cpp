@@ -148,7 +148,6 @@ Result<void> read_extra_text(ExtraField field, std::string_view text, BatchRecor
 Result<BatchRecord> parse_message(std::string_view message) {
   NARAD_TRY(const Fields fields, split_message(message));
   BatchRecord record;
-  record.key_rule = KeyRule::exact;
   NARAD_TRY(record.key, key_of(fields));
   if (record.key.size() > kKeyBytesMax) return bad_input(cat("key over ", kKeyBytesMax, " bytes"));
   NARAD_TRY(record.value, payload_of(fields));

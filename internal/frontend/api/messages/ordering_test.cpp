@@ -22,8 +22,6 @@ auto fails_with(int status, const char* text) {
 
 struct OrderingFixture : Fixture {
   OrderingFixture() {
-    broker.apply(
-        metastore::RaiseFeatureLevel{kOrderingFeatureLevel, broker.view()->versions.members});
     topic("plain");
     topic("once", R"(,"deduplication_window_ms":60000)");
     topic("ordered", R"(,"ordered":true)");
@@ -59,12 +57,6 @@ TEST(OrderingSettings, NewTopic_GetsDefaultsOrAClearRefusal) {
               AllOf(StartsWith("201"), HasSubstr(R"("partitions":1,)")));
 }
 
-TEST(OrderingSettings, BelowTheFeatureLevel_CreationIsAConflict) {
-  Fixture f;
-  EXPECT_THAT(outcome_text(f.post("/v1/topics", R"({"name":"t","ordered":true})")),
-              fails_with(409, "feature level"));
-}
-
 TEST(OrderingSettings, ExistingTopic_ChangesOnlyTheLengthOfItsWindow) {
   OrderingFixture f;
   EXPECT_THAT(f.change("once", R"("deduplication_window_ms":90000)"),
@@ -84,8 +76,6 @@ TEST(OrderingSettings, ReplicaChild_InheritsThemAndAnExportRestoresBoth) {
   const std::string file = f.post("/v1/cluster/export").body;
   ASSERT_THAT(file, HasSubstr("deduplication_window_ms"));
   Fixture other;
-  other.broker.apply(
-      metastore::RaiseFeatureLevel{kOrderingFeatureLevel, other.broker.view()->versions.members});
   for (int round = 0; round < 2; ++round)
     ASSERT_THAT(outcome_text(other.post("/v1/cluster/import", file)), StartsWith("200"));
   EXPECT_EQ(other.post("/v1/cluster/export").body, file);

@@ -25,14 +25,6 @@ using Records = std::vector<BatchRecord>;
 constexpr std::size_t kParseInlineBytesMax = 1 << 20;
 constexpr std::string_view kMessageIdHeader = "X-Narad-Message-Id";
 
-KeyRule key_rule_of(const Context& context, const http::Request& request) {
-  return uses_contract_3(context, request) ? KeyRule::exact : KeyRule::text;
-}
-
-bool has_binary_key(const BatchRecord& record) { return !is_utf8(record.key); }
-
-bool has_long_delay(const BatchRecord& record) { return record.delay > kShortDelayMax; }
-
 Result<void> check_partition(const Destination& to, std::optional<std::uint64_t> partition) {
   if (partition) {
     NARAD_TRY(partition_in(to.row->topic, *partition));
@@ -62,32 +54,8 @@ Result<void> apply_priority(const http::Request& request, std::span<BatchRecord>
   return ok();
 }
 
-// Returns the feature level that the records need, if the cluster is not known to have it.
-std::optional<std::uint64_t> level_lacking(const Destination& to,
-                                           std::span<const BatchRecord> records) {
-  if (std::ranges::any_of(records, &BatchRecord::has_large_headers))
-    return kLargeHeadersFeatureLevel;
-  if (!to.long_delays && std::ranges::any_of(records, has_long_delay))
-    return kOneMessageFeatureLevel;
-  if (!to.stores_ids && std::ranges::any_of(records, &BatchRecord::needs_queue_level)) {
-    return kQueueFeatureLevel;
-  }
-  if (!to.exact_keys && std::ranges::any_of(records, has_binary_key)) return kClientsFeatureLevel;
-  return std::nullopt;
-}
-
-// Returns a 409 response, or notes in `to` that the cluster has reached the level.
-Task<std::optional<http::Response>> require_level(Context& context, Destination& to,
-                                                  std::uint64_t level) {
-  auto refusal = co_await refuse_below_level(context, level);
-  to.exact_keys = true;
-  to.stores_ids = level >= kQueueFeatureLevel;
-  co_return refusal;
-}
-
 std::string accepted_body(const Destination& to, const Records& records) {
   std::string body = cat(R"({"accepted":)", records.size());
-  if (!to.stores_ids) return body + "}\n";
   body.reserve(body.size() + 16 + 39 * records.size());
   body += R"(,"ids":[")";
   for (const BatchRecord& record : records) {
@@ -146,14 +114,13 @@ http::Response accept_failed(LogSink& log, const Destination& to, const Error& e
 // What the route, the query and the headers of a batch request say.
 struct BatchHead {
   BatchFormat format = BatchFormat::json;
-  KeyRule key_rule = KeyRule::exact;
   std::optional<std::uint64_t> partition;  // for all records
   bool restore = false;
 };
 
 Result<Records> parse_batch(const BatchHead& head, std::string_view body) {
-  if (head.format == BatchFormat::binary) return parse_binary_batch(body, head.key_rule);
-  if (head.format == BatchFormat::ndjson) return parse_ndjson_batch(body, head.key_rule);
+  if (head.format == BatchFormat::binary) return parse_binary_batch(body);
+  if (head.format == BatchFormat::ndjson) return parse_ndjson_batch(body);
   return parse_json_batch(body);
 }
 
@@ -243,10 +210,6 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   if (const auto added = apply_priority(request, *records); !added)
     co_return fail(log, "produce", added.error());
   bind_origins(*context.broker.view(), call_of(request).caller, *records);
-  if (const auto level = level_lacking(to.value(), *records)) {
-    if (auto refusal = co_await require_level(context, to.value(), *level))
-      co_return std::move(*refusal);
-  }
 
   const UnixMillis now = context.env.clock.wall_millis();
   for (BatchRecord& record : *records) {
@@ -278,19 +241,15 @@ Result<MessageId> given_id(const http::Headers& headers) {
 }
 
 // Returns the message of a single produce, without its payload.
-Result<BatchRecord> describe_single(const Context& context, const http::Request& request) {
+Result<BatchRecord> describe_single(const http::Request& request) {
   NARAD_TRY(ProduceQuery query, parse_produce_query(http::Query(request.query())));
   BatchRecord record;
   record.key = std::move(query.key);
-  record.key_rule = key_rule_of(context, request);
   record.partition = query.partition;
   record.delay = query.schedule.delay;
   record.deliver_at = query.schedule.deliver_at;
   record.deduplication_id = std::move(query.deduplication_id);
   NARAD_TRY(record.id, given_id(request.headers));
-  if (record.key_rule == KeyRule::text && has_binary_key(record)) {
-    return bad_input("key is not valid UTF-8");
-  }
   NARAD_TRY(record.headers, formats::parse_header_fields(request.headers));
   return record;
 }
@@ -299,12 +258,11 @@ Result<BatchRecord> describe_single(const Context& context, const http::Request&
 
 Task<http::Response> produce(Context& context, http::Request request) {
   LogSink& log = context.env.log;
-  auto described = describe_single(context, request);
+  auto described = describe_single(request);
   if (!described) co_return fail(log, "produce", described.error());
   BatchRecord& record = described.value();
   if (request.body_too_large) co_return too_large();
-  // Contract 2 stores a compressed body as it was sent.
-  if (record.key_rule == KeyRule::exact && is_encoded(request)) {
+  if (is_encoded(request)) {
     auto refusal = co_await decode_body(context, request, kMessageBytesMax);
     if (refusal) co_return std::move(*refusal);
   }
@@ -334,11 +292,7 @@ Task<http::Response> produce(Context& context, http::Request request) {
     co_return fail(log, "produce", valid.error());
   if (const auto added = apply_priority(request, {&record, 1}); !added)
     co_return fail(log, "produce", added.error());
-  if (const auto level = level_lacking(to.value(), {&record, 1})) {
-    if (auto refusal = co_await require_level(context, to.value(), *level))
-      co_return std::move(*refusal);
-  }
-  if (to.value().stores_ids) formats::add_trace_header(request.headers, record.headers);
+  formats::add_trace_header(request.headers, record.headers);
 
   const UnixMillis now = context.env.clock.wall_millis();
   place(context, to.value(), record, now);
@@ -354,7 +308,7 @@ Task<http::Response> produce(Context& context, http::Request request) {
   if (to.value().ordering().deduplicates())
     response.headers.add("X-Narad-Offset", cat(record.offset));
   if (record.duplicate) response.headers.add("X-Narad-Duplicate", "true");
-  if (!record.id.empty()) response.headers.add(kMessageIdHeader, to_string(record.id));
+  response.headers.add(kMessageIdHeader, to_string(record.id));
   co_return response;
 }
 
@@ -369,8 +323,8 @@ Task<http::Response> produce_batch(Context& context, http::Request request) {
     co_return http::error_response(
         415, "Content-Type must be application/vnd.narad.batch or application/x-ndjson");
   }
-  const BatchHead head{binary ? BatchFormat::binary : BatchFormat::ndjson,
-                       key_rule_of(context, request), partition.value(), restore.value()};
+  const BatchHead head{binary ? BatchFormat::binary : BatchFormat::ndjson, partition.value(),
+                       restore.value()};
   co_return co_await accept_batch(context, request, head);
 }
 

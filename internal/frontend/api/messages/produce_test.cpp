@@ -25,16 +25,6 @@ TEST(Produce, Keyed_GoesWhereTheKeyHashes) {
   EXPECT_EQ(m.accepted_at, f.solo.env().clock.wall_millis());
 }
 
-TEST(Produce, Keyless_GetsCountedKeysInBase36) {
-  Fixture f;
-  f.topic("orders");
-  for (int i = 0; i < 37; ++i) ASSERT_EQ(f.post("/v1/topics/orders/produce?key=", "x").status, 202);
-  EXPECT_EQ(f.broker.produced[0]->key, "key-1");
-  EXPECT_EQ(f.broker.produced[0]->partition, partition_of_key("key-1", 3));
-  EXPECT_EQ(f.broker.produced[9]->key, "key-a");
-  EXPECT_EQ(f.broker.produced[35]->key, "key-10");
-}
-
 TEST(Produce, Partition_OverridesTheKey) {
   Fixture f;
   f.topic("orders");
@@ -57,7 +47,7 @@ TEST(Produce, BadQuery_IsRefusedBeforeTheTopicIsLookedUp) {
   Fixture f;
   for (const char* query : {"key=a&key=b", "partition=1&partition=1", "key=%zz", "partition=%zz",
                             "%zz=1", "partition=", "partition=x", "partition=-1", "partition=1.0",
-                            "partition=99999999999999999999", "key=%FF"}) {
+                            "partition=99999999999999999999"}) {
     EXPECT_EQ(f.post(cat("/v1/topics/nope/produce?", query), "x").status, 400) << query;
   }
   EXPECT_EQ(f.error(f.post("/v1/topics/nope/produce", "")), "message required");
@@ -103,7 +93,7 @@ TEST(Produce, NewSchemaVersionAndNewLife_TakeEffectAtOnce) {
   f.patch("/v1/topics/orders", R"({"schema":{"properties":{"a":{"type":["string","null"]}}}})");
   EXPECT_EQ(f.post("/v1/topics/orders/produce", R"({"a":null})").status, 202);
   f.remove("/v1/topics/orders");
-  f.topic("orders", R"(,"schema":false)");
+  f.topic("orders", R"(,"schema":{"type":"string"})");
   EXPECT_EQ(f.post("/v1/topics/orders/produce", R"({"a":null})").status, 400);
 }
 
@@ -140,11 +130,11 @@ TEST(ProduceBatch, Binary_AcceptsAllInOrder) {
   const auto response = f.post("/v1/topics/orders/produce:batch",
                                binary_batch({{"k", "1"}, {"", "2"}, {"customer-42", bytes}}));
   EXPECT_EQ(response.status, 202);
-  EXPECT_EQ(response.body, "{\"accepted\":3}\n");
+  EXPECT_TRUE(response.body.starts_with(R"({"accepted":3,"ids":[")")) << response.body;
   EXPECT_EQ(response.content_type, "application/json");
   ASSERT_EQ(f.broker.produced.size(), 3u);
   EXPECT_EQ(f.broker.produced[0]->key, "k");
-  EXPECT_EQ(f.broker.produced[1]->key, "key-1");
+  EXPECT_EQ(f.broker.produced[1]->key, "");
   EXPECT_EQ(f.broker.produced[2]->payload, bytes);
   EXPECT_EQ(f.broker.produced[2]->partition, PartitionId(1));
 }
@@ -159,7 +149,7 @@ TEST(ProduceBatch, Lines_TakeTextJsonAndBytes) {
                                "{\"Value\":null,\"key\":null}\n"
                                "{\"value_base64\":\"AP8=\"}");
   ASSERT_EQ(response.status, 202) << response.body;
-  EXPECT_EQ(response.body, "{\"accepted\":4}\n");
+  EXPECT_TRUE(response.body.starts_with(R"({"accepted":4,"ids":[")")) << response.body;
   EXPECT_EQ(f.broker.produced[0]->payload, "plain \"text\"");
   EXPECT_EQ(f.broker.produced[1]->payload, "{\"x\": [1, 2.50]}");
   EXPECT_EQ(f.broker.produced[2]->payload, "null");
@@ -212,21 +202,14 @@ TEST(ProduceBatch, QueryAndTopic_AreCheckedAsForSingleMessages) {
   EXPECT_EQ(f.post("/v1/topics/orders/produce:batch", body).status, 503);
 }
 
-// ---- contract 3
+// ---- keys, and batches in JSON
 
 constexpr const char* kSingle = "/v1/topics/orders/produce";
 constexpr const char* kJsonBatch = "/v1/topics/orders/produce/batch";
 constexpr const char* kOwnBatch = "/v1/topics/orders/produce:batch";
 
-void allow_exact_keys(Fixture& f) {
-  const auto result = f.broker.apply(
-      metastore::RaiseFeatureLevel{kClientsFeatureLevel, f.broker.view()->versions.members});
-  ASSERT_TRUE(result.done()) << result.text;
-}
-
 TEST(JsonBatchRoute, Messages_AreAcceptedInOrder) {
   Fixture f;
-  allow_exact_keys(f);
   f.topic("orders");
   const auto response =
       f.post(kJsonBatch, messages(R"({"key":"customer-42","payload":"text"},)"
@@ -234,7 +217,7 @@ TEST(JsonBatchRoute, Messages_AreAcceptedInOrder) {
                                   R"({"key":"/w==","key_encoding":"base64","payload":2},)"
                                   R"({"payload":3})"));
   EXPECT_EQ(response.status, 202);
-  EXPECT_EQ(response.body, "{\"accepted\":4}\n");
+  EXPECT_TRUE(response.body.starts_with(R"({"accepted":4,"ids":[")")) << response.body;
   ASSERT_EQ(f.broker.produced.size(), 4u);
   EXPECT_EQ(f.broker.produced[0]->payload, "\"text\"");
   EXPECT_EQ(f.broker.produced[0]->partition, PartitionId(1));
@@ -266,12 +249,11 @@ TEST(JsonBatchRoute, Checks_RunInOrderAndAcceptNothing) {
   EXPECT_TRUE(f.broker.produced.empty());
 }
 
-TEST(Keyless, WithContract3_EachTopicRotatesOverItsPartitions) {
+TEST(Keyless, EachTopic_RotatesOverItsPartitions) {
   Fixture f;
-  allow_exact_keys(f);
   f.topic("orders");
   f.topic("other");
-  f.headers = {{"X-Narad-Client", "test"}, {"Content-Type", "application/x-ndjson"}};
+  f.headers = {{"Content-Type", "application/x-ndjson"}};
   for (int i = 0; i < 3; ++i) {
     f.post(kSingle, "x");
     f.post("/v1/topics/other/produce", "x");
@@ -287,40 +269,11 @@ TEST(Keyless, WithContract3_EachTopicRotatesOverItsPartitions) {
   }
 }
 
-TEST(Keyless, WithContract2_OnlyKeyBase64AvoidsAGeneratedKey) {
-  Fixture f;
-  allow_exact_keys(f);
-  f.topic("orders");
-  f.headers["Content-Type"] = "application/x-ndjson";
-  f.post(kSingle, "x");
-  f.post(kOwnBatch, "{\"value\":1}\n{\"key_base64\":\"\",\"value\":1}");
-  ASSERT_EQ(f.broker.produced.size(), 3u);
-  EXPECT_EQ(f.broker.produced[0]->key, "key-1");
-  EXPECT_EQ(f.broker.produced[1]->key, "key-2");
-  EXPECT_EQ(f.broker.produced[2]->key, "");
-}
-
-// An owner of an earlier release would refuse the message for as long as it runs.
-TEST(Keyless, BelowTheFeatureLevel_GetsAGeneratedKey) {
+TEST(BinaryKey, InTheQueryOrABatch_IsStored) {
   Fixture f;
   f.topic("orders");
-  f.headers["X-Narad-Client"] = "test";
-  f.post(kSingle, "x");
-  f.post(kJsonBatch, messages(R"({"payload":1})"));
-  ASSERT_EQ(f.broker.produced.size(), 2u);
-  EXPECT_EQ(f.broker.produced[0]->key, "key-1");
-  EXPECT_EQ(f.broker.produced[1]->key, "key-2");
-}
-
-TEST(BinaryKey, WithContract3_IsAcceptedFromTheFeatureLevelOn) {
-  Fixture f;
-  f.topic("orders");
-  f.headers = {{"X-Narad-Client", "test"}, {"Content-Type", "application/vnd.narad.batch"}};
+  f.headers = {{"Content-Type", "application/vnd.narad.batch"}};
   const std::string batch = binary_batch({{"k", "1"}, {"\xff", "2"}});
-  EXPECT_EQ(f.post(cat(kSingle, "?key=%FF"), "x").status, 409);
-  EXPECT_EQ(f.post(kOwnBatch, batch).status, 409);
-  EXPECT_TRUE(f.broker.produced.empty());
-  allow_exact_keys(f);
   EXPECT_EQ(f.post(cat(kSingle, "?key=%FF%00"), "x").status, 202);
   EXPECT_EQ(f.post(kOwnBatch, batch).status, 202);
   ASSERT_EQ(f.broker.produced.size(), 3u);
@@ -330,23 +283,20 @@ TEST(BinaryKey, WithContract3_IsAcceptedFromTheFeatureLevelOn) {
 
 // ---- compressed bodies
 
-TEST(CompressedBody, OfOneMessage_IsDecodedOnlyWithContract3) {
+TEST(CompressedBody, OfOneMessage_IsStoredDecoded) {
   Fixture f;
   f.topic("orders");
   const std::string body = http::compressed(http::Coding::gzip, "text");
   f.headers["Content-Encoding"] = "gzip";
-  EXPECT_EQ(f.post(kSingle, body).status, 202);
-  f.headers["X-Narad-Client"] = "test";
   EXPECT_EQ(f.post(kSingle, body).status, 202);
   EXPECT_EQ(f.post(kSingle, "text").status, 400);
   EXPECT_EQ(f.error(f.post(kSingle, http::compressed(http::Coding::gzip, ""))), "message required");
   const std::string largest(kMessageBytesMax, 'x');
   EXPECT_EQ(f.post(kSingle, http::compressed(http::Coding::gzip, largest)).status, 202);
   EXPECT_EQ(f.post(kSingle, http::compressed(http::Coding::gzip, largest + "x")).status, 413);
-  ASSERT_EQ(f.broker.produced.size(), 3u);
-  EXPECT_EQ(f.broker.produced[0]->payload, body);
-  EXPECT_EQ(f.broker.produced[1]->payload, "text");
-  EXPECT_TRUE(f.broker.produced[2]->payload == largest);
+  ASSERT_EQ(f.broker.produced.size(), 2u);
+  EXPECT_EQ(f.broker.produced[0]->payload, "text");
+  EXPECT_TRUE(f.broker.produced[1]->payload == largest);
 }
 
 TEST(CompressedBody, OfABatch_IsDecodedWithinTheBatchLimit) {

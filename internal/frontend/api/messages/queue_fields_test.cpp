@@ -15,10 +15,7 @@ using ::testing::HasSubstr;
 constexpr std::string_view kGivenId = "0190abcd-0000-7000-8000-000000000001";
 
 struct QueueFixture : Fixture {
-  explicit QueueFixture(std::uint64_t level = kQueueFeatureLevel) {
-    broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
-    topic("jobs", R"(,"retention_ms":3600000)");
-  }
+  QueueFixture() { topic("jobs", R"(,"retention_ms":3600000)"); }
   MessageAttributes attributes(std::size_t index) const {
     return decode_attributes(broker.produced.at(index)->attributes);
   }
@@ -71,7 +68,7 @@ TEST(QueueFields, Late_MayBeCapitalizedAndIsIgnoredByANack) {
 }
 
 TEST(QueueFields, LongOrInvalidReasonInABatch_RefusesNoSettlement) {
-  QueueFixture f(kCausesFeatureLevel);
+  QueueFixture f;
   for (const std::string& reason :
        {std::string(100'000, 'x'), std::string("caf\xe9"), std::string(R"(caf\udce9 \u0000)")}) {
     const std::string body = cat(R"({"mode":"nack","handles":["0:1:2"],"reason":")", reason, "\"}");
@@ -128,17 +125,13 @@ TEST(QueueFields, DeliverAt_SetsTheDueTimeInEveryTextFormatAndThePastMeansNow) {
   for (std::size_t i = 1; i < 5; ++i) EXPECT_EQ(f.attributes(i).delay->due, due);
 }
 
-TEST(QueueFields, DelayBeyondAWeekAndPause_NeedFeatureLevel12) {
-  for (const std::uint64_t level : {kOneMessageFeatureLevel - 1, kOneMessageFeatureLevel}) {
-    QueueFixture f(level);
-    const bool allowed = level == kOneMessageFeatureLevel;
-    f.topic("later", R"(,"retention_ms":-1)");
-    EXPECT_EQ(f.post("/v1/topics/later/produce?delay=168h", "m").status, 202);
-    EXPECT_EQ(f.post("/v1/topics/later/produce?delay=8760h", "m").status, allowed ? 202 : 409);
-    const http::Response created = f.post("/v1/topics", R"({"name":"held","paused":true})");
-    EXPECT_EQ(created.status, allowed ? 201 : 409);
-    EXPECT_EQ(created.body.ends_with("\"paused\":true}\n"), allowed);
-  }
+TEST(QueueFields, DelayOfAYearAndAPausedNewTopic_AreAccepted) {
+  QueueFixture f;
+  f.topic("later", R"(,"retention_ms":-1)");
+  EXPECT_EQ(f.post("/v1/topics/later/produce?delay=8760h", "m").status, 202);
+  const http::Response created = f.post("/v1/topics", R"({"name":"held","paused":true})");
+  EXPECT_EQ(created.status, 201);
+  EXPECT_THAT(created.body, HasSubstr(R"("paused":true)"));
 }
 
 TEST(QueueFields, MessageIdHeader_SetsTheIdOfASingleProduceOnly) {
@@ -153,7 +146,7 @@ TEST(QueueFields, MessageIdHeader_SetsTheIdOfASingleProduceOnly) {
 }
 
 TEST(QueueFields, BadRequestsForOneMessage_AreRefused) {
-  QueueFixture f(kOneMessageFeatureLevel);
+  QueueFixture f;
   const std::string message = cat("/v1/topics/jobs/messages/", kGivenId);
   EXPECT_THAT(f.error(f.get("/v1/topics/jobs/messages/7")), HasSubstr("UUID"));
   EXPECT_EQ(f.error(f.get(message + "?offset=1")), "offset needs a partition");
@@ -165,13 +158,12 @@ TEST(QueueFields, BadRequestsForOneMessage_AreRefused) {
     EXPECT_THAT(f.error(f.post("/v1/topics/jobs/redrives", body)), HasSubstr("ids")) << body;
 }
 
-TEST(QueueFields, ForcedReschedule_NeedsATimeAndItsLevel) {
-  QueueFixture f(kMachineFaultsFeatureLevel - 1);
+TEST(QueueFields, ForcedReschedule_NeedsATime) {
+  QueueFixture f;
   const std::string path = cat("/v1/topics/jobs/messages/", kGivenId, "/reschedule");
   EXPECT_EQ(f.post(path, R"({"force":true})").status, 400);
   EXPECT_EQ(f.post(path, R"({"delay_ms":0,"force":"yes"})").status, 400);
-  EXPECT_EQ(f.post(path, R"({"delay_ms":0,"force":true})").status, 409);
-  EXPECT_NE(f.post(path, R"({"delay_ms":0,"force":false})").status, 409);
+  EXPECT_NE(f.post(path, R"({"delay_ms":0,"force":true})").status, 400);
 }
 
 TEST(QueueFields, BadHeadersAndDelays_RefuseTheWholeRequest) {
@@ -190,23 +182,11 @@ TEST(QueueFields, BadHeadersAndDelays_RefuseTheWholeRequest) {
   EXPECT_TRUE(f.broker.produced.empty());
 }
 
-TEST(QueueFields, BelowTheFeatureLevel_NothingNewIsStoredOrIgnored) {
-  QueueFixture f(kQueueFeatureLevel - 1);
-  f.headers["traceparent"] = "00-1";
-  EXPECT_FALSE(f.produce("").headers.get("X-Narad-Message-Id"));
-  EXPECT_TRUE(f.broker.produced.at(0)->id.empty() && f.broker.produced[0]->attributes.empty());
-  EXPECT_EQ(f.produce("?delay=1s").status, 409);
-  EXPECT_EQ(f.get("/v1/topics/jobs/consume?visibility=1s").status, 409);
-  EXPECT_EQ(f.post("/v1/topics/jobs/ack?receipt_handle=0:0:1&late=true").status, 409);
-  EXPECT_EQ(f.post("/v1/topics/jobs/purge").status, 409);
-}
-
 TEST(QueueFields, Refusals_NameTheirReasonsInAHeader) {
-  QueueFixture f(kQueueFeatureLevel - 1);
+  QueueFixture f;
   const auto reasons = [](const http::Response& response) {
     return std::string(response.headers.get("X-Narad-Reason").value_or("none"));
   };
-  EXPECT_TRUE(reasons(f.produce("?delay=1s")).starts_with("feature_level=10"));
   EXPECT_EQ(reasons(f.get("/v1/topics/other/consume")), "topic_not_found");
   EXPECT_EQ(reasons(f.post("/v1/topics/other/produce", "x")), "topic_not_found");
   EXPECT_EQ(reasons(f.get("/v1/topics/jobs/consume?max=0")), "none");
@@ -253,17 +233,13 @@ TEST(QueueFields, SettleOptions_AreRefusedWithTheWrongMode) {
             cat(now.plus(7'200'000)));
 }
 
-TEST(QueueFields, SnoozeNeedsItsLevel_ButNoReasonMakesANackFail) {
+TEST(QueueFields, SnoozeAndANackWithAnyReason_AreAccepted) {
   const std::string base = "/v1/topics/jobs/ack?receipt_handle=0:0:1&";
-  for (const std::uint64_t level : {kCausesFeatureLevel - 1, kCausesFeatureLevel}) {
-    QueueFixture f(level);
-    EXPECT_EQ(f.post(base + "mode=release&delay=1s").status,
-              level == kCausesFeatureLevel ? 204 : 409);
-    for (const std::string& query :
-         {cat("mode=nack&reason=", std::string(300, 'x')), std::string("extend=0&reason=%ff"),
-          std::string("extend=0&Reason=x")})
-      EXPECT_EQ(f.post(base + query).status, 204) << query;
-  }
+  QueueFixture f;
+  for (const std::string& query :
+       {std::string("mode=release&delay=1s"), cat("mode=nack&reason=", std::string(300, 'x')),
+        std::string("extend=0&reason=%ff"), std::string("extend=0&Reason=x")})
+    EXPECT_EQ(f.post(base + query).status, 204) << query;
 }
 
 TEST(QueueFields, DeadLetterInABatch_IsBoundOnlyToATopicThatExists) {

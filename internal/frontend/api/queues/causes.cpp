@@ -30,7 +30,7 @@ std::string causes_body(Context& context, const http::Request& /*request*/, cons
   json::Writer w;
   w.begin_object().member("topic", topic.name).key("causes").begin_array();
   for (const auto& [id, cause] : by_size(*context.broker.view(), found.counts)) {
-    const std::string pattern = pattern_of(cause.detail, found.grouping);
+    const std::string pattern = pattern_of(cause.detail, Grouping::values);
     const std::string_view reason = cause.source.empty() ? ""
                                     : cause.rejected     ? "rejected"
                                                          : "max_deliveries";

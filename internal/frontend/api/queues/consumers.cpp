@@ -1,7 +1,6 @@
 // GET /v1/topics/{topic}/consumers: who has polled the topic lately, on any node.
 #include "internal/frontend/api/queues/consumers.h"
 
-#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/env/net.h"
@@ -23,7 +22,6 @@ Task<http::Response> list_consumers(Context& context, http::Request request) {
   const Topic& topic = row.value()->topic;
   const messages::ConsumerList list = co_await context.options.consumers->list(topic.incarnation);
   const std::int64_t now = context.env.clock.wall_millis().value();
-  const bool has_loads = context.broker.view()->feature_level >= kCausesFeatureLevel;
   json::Writer w;
   w.begin_object().member("topic", topic.name).key("consumers").begin_array();
   for (const SeenConsumer& c : list.consumers) {
@@ -32,12 +30,10 @@ Task<http::Response> list_consumers(Context& context, http::Request request) {
     w.member("last_poll_at_ms",
              c.idle_ms >= kIdleUnknown ? 0 : now - static_cast<std::int64_t>(c.idle_ms));
     w.member("waiting_polls", c.waiting_polls).member("deliveries", c.deliveries);
-    if (has_loads) {
-      w.member("in_flight", c.load.in_flight);
-      w.key("acks_per_second").raw(format_rate(c.load.acks_per_ks));
-      w.key("nacks_per_second").raw(format_rate(c.load.nacks_per_ks));
-      w.key("expiries_per_second").raw(format_rate(c.load.expiries_per_ks));
-    }
+    w.member("in_flight", c.load.in_flight);
+    w.key("acks_per_second").raw(format_rate(c.load.acks_per_ks));
+    w.key("nacks_per_second").raw(format_rate(c.load.nacks_per_ks));
+    w.key("expiries_per_second").raw(format_rate(c.load.expiries_per_ks));
     w.end_object();
   }
   w.end_array().member("partitions_unavailable", list.partitions_unavailable);

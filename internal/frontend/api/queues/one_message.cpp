@@ -95,10 +95,6 @@ Task<http::Response> reschedule_message(Context& context, http::Request request)
   const auto delay =
       parse_new_delay(std::move(request.body), context.env.clock.wall_millis(), force);
   if (!delay) co_return fail(context.env.log, "reschedule", delay.error());
-  if (force.value_or(false)) {
-    if (auto refusal = co_await refuse_below_level(context, kMachineFaultsFeatureLevel))
-      co_return std::move(*refusal);
-  }
   co_return co_await change_message(context, request, delay.value(), force.value_or(false));
 }
 

@@ -1,6 +1,5 @@
 // POST /v1/topics/{topic}/purge and …/discard: settle all messages of a topic, or those that meet
 // some conditions.
-#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/queues/redrive_request.h"
@@ -34,10 +33,6 @@ Task<http::Response> purge(Context& context, http::Request request) {
   call_of(request).target = cat(name, wanted.forgets_ids ? " (with its deduplication ids)" : "");
   if (wanted.dry_run || wanted.partial)
     call_of(request).target += wanted.dry_run ? " (dry run)" : " (partial)";
-  if (wanted.forgets_ids) {
-    if (auto refusal = co_await refuse_below_level(context, kWindowMarksFeatureLevel))
-      co_return std::move(*refusal);
-  }
 
   const auto report = co_await context.options.queues->purge(row.value(), wanted);
   if (!report) co_return fail(log, "purge", report.error());

@@ -102,13 +102,6 @@ Task<http::Response> start_redrive(Context& context, http::Request request) {
   }
   if (const std::size_t ids = wanted.value().ids.size(); ids > 0) {
     call.target = cat(call.target.empty() ? name : call.target, " (", counted(ids, "id"), ')');
-    if (auto refusal = co_await refuse_below_level(context, kOneMessageFeatureLevel))
-      co_return std::move(*refusal);
-  }
-  if ((dry_run.value() || !wanted.value().filter.empty()) &&
-      context.broker.view()->feature_level < kCausesFeatureLevel) {
-    if (auto refusal = co_await refuse_below_level(context, kCausesFeatureLevel))
-      co_return std::move(*refusal);
   }
   wanted.value().user = security::name_of(call.caller);
   if (dry_run.value()) {

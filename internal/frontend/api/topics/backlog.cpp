@@ -3,7 +3,6 @@
 
 #include <set>
 #include "internal/core/model/disks/expiry.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/queues/consumer.h"
 #include "internal/frontend/api/cluster/findings.h"
 #include "internal/frontend/api/query_fields.h"
@@ -42,9 +41,8 @@ findings::QueueFacts risks_of(const metastore::State& state, const Topic& topic,
   if (topic.retention_ms == 0 || stored_ms < topic.retention_ms - topic.retention_ms / 5)
     return risks;
   const UnixMillis committed(now.value() - stored_ms);
-  const UnixMillis since = state.feature_level < kFairQueueFeatureLevel ? now : state.expiry_since;
   const auto grace = overdue_kept_until(not_before_creation(committed, topic.created_at_s),
-                                        topic.retention_ms, since);
+                                        topic.retention_ms, state.expiry_since);
   risks.overdue = grace && *grace > now;
   risks.expires_s =
       (risks.overdue ? grace->value() : committed.value() + topic.retention_ms) / 1000;
@@ -98,20 +96,15 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
         .member("exhausted", backlog.exhausted)
         .member("complete", backlog.partitions_unavailable == 0);
     if (rows[i]->topic.ordering.ordered) w.member("behind_key", backlog.behind_key);
-    // Below feature level 12, some nodes report none of these.
     if (backlog.consumers) {
       w.member("oldest_ready_age_seconds", backlog.ready_age_ms / 1000);
       w.key("produced_per_second").raw(format_rate(backlog.produced_per_ks));
       w.key("settled_per_second").raw(format_rate(backlog.settled_per_ks));
       w.member("consumers", *backlog.consumers);
     }
-    // Earlier releases report none.
-    if (state.feature_level >= kFreeingFeatureLevel)
-      w.member("finished_bytes", backlog.finished_bytes);
-    if (state.feature_level >= kCausesFeatureLevel) {
-      w.key("failed_per_second").raw(format_rate(backlog.failed_per_ks));
-      w.key("dead_lettered_per_second").raw(format_rate(backlog.dead_lettered_per_ks));
-    }
+    w.member("finished_bytes", backlog.finished_bytes);
+    w.key("failed_per_second").raw(format_rate(backlog.failed_per_ks));
+    w.key("dead_lettered_per_second").raw(format_rate(backlog.dead_lettered_per_ks));
     if (backlog.in_parent) {
       w.member("in_parent", backlog.in_parent->messages)
           .member("in_parent_complete", backlog.in_parent->complete);
@@ -143,7 +136,7 @@ Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context,
       const Topic& topic = rows[i]->topic;
       messages::TopicBacklog& backlog = summary.topics[i];
       findings::QueueFacts& facts = all.emplace_back();
-      if (may_read(context.options, caller, topic)) {
+      if (may_read(caller, topic)) {
         facts = risks_of(*view, topic, backlog, context.env.clock.wall_millis());
         facts.ineffective_attributes = ineffective_attributes_of(topic);
         facts.unattended = summary.has_all_consumers && is_unattended(topic, backlog) &&
@@ -176,7 +169,7 @@ Task<http::Response> list_backlog(Context& context, http::Request request) {
     next = rows.back()->topic.name;
   }
   std::erase_if(rows, [&](const metastore::TopicRowPtr& row) {
-    return !may_read(context.options, call_of(request).caller, row->topic);
+    return !may_read(call_of(request).caller, row->topic);
   });
   const messages::BacklogSummary summary = co_await context.options.backlogs->summarize(rows);
   co_return http::json_response(

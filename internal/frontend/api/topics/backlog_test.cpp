@@ -50,11 +50,9 @@ TEST(Backlog, Topics_ArePagedWithTheirTotalsAndTheSilentNodes) {
   EXPECT_EQ(f.get("/v1/backlog?limit=0").status, 400);
 }
 
-TEST(Backlog, Contract3_ShowsOnlyTopicsThatTheCallerMayRead) {
+TEST(Backlog, WithSecurity_ShowsOnlyTopicsThatTheCallerMayRead) {
   FakeBacklogs backlogs;
-  Options options = backlogs.options();
-  options.contract_3 = true;
-  Fixture f(options, security::Options{});
+  Fixture f(backlogs.options(), security::Options{});
   const UnixMillis now(1);
   ASSERT_TRUE(f.broker.apply(metastore::CreateUser{"admin", kHashOfPw, {}, true, now}).done());
   ASSERT_TRUE(f.broker

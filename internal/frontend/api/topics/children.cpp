@@ -28,11 +28,6 @@ Task<Refusal> catch_up(Context& context, const Call& call, std::string_view op) 
   co_return fail_write(context, call, op, current.error());
 }
 
-Task<Refusal> check_level(Context& context) {
-  if (context.broker.view()->feature_level >= kFanoutFeatureLevel) co_return std::nullopt;
-  co_return co_await refuse_below_level(context, kFanoutFeatureLevel);
-}
-
 }  // namespace
 
 Task<std::vector<ChildLag>> lag_of_children(Context& context, metastore::ViewPtr view,
@@ -53,7 +48,6 @@ Task<http::Response> create_child(Context& context, const Call& call, metastore:
   const auto safe = security::check_link_reveals_nothing(*view, call.caller, name, spec.topic.name);
   if (!safe) co_return forbidden(safe.error().text());
   spec.link.parent_incarnation = parent->topic.incarnation;
-  if (auto refusal = co_await check_level(context)) co_return std::move(*refusal);
   const auto child = co_await context.broker.create_child(std::move(spec));
   if (!child) co_return fail_write(context, call, kOp, child.error());
   const ChangeReport report{surprises_of(nullptr, child.value(), names_keep_acked)};
@@ -80,7 +74,6 @@ Task<http::Response> attach_child(Context& context, http::Request request) {
       security::check_link_reveals_nothing(*view, call.caller, wanted.link.parent, wanted.child);
   if (!safe) co_return forbidden(safe.error().text());
   wanted.link.parent_incarnation = parent->topic.incarnation;
-  if (auto refusal = co_await check_level(context)) co_return std::move(*refusal);
   const auto linked = co_await context.broker.attach_child(
       std::move(wanted.child), child->topic.incarnation, std::move(wanted.link));
   if (!linked) co_return fail_write(context, call, kOp, linked.error());
@@ -94,7 +87,7 @@ Task<http::Response> list_children(Context& context, http::Request request) {
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRow* parent = view->topics.find(name);
   if (parent == nullptr) co_return topic_not_found_response();
-  if (auto denied = check_read(context.options, call_of(request).caller, parent->topic)) {
+  if (auto denied = check_read(call_of(request).caller, parent->topic)) {
     co_return std::move(*denied);
   }
   const std::vector<ChildLag> lags = co_await lag_of_children(context, view, name);

@@ -17,15 +17,13 @@ using Ranges = Result<std::vector<metastore::OffsetRange>>;
 
 Task<Ranges> answer(Ranges ranges) { co_return ranges; }
 
-// A cluster at the level of fan-out, with the topics "orders" and "audit". Each partition of a
+// A cluster with the topics "orders" and "audit". Each partition of a
 // parent holds the offsets 5 to 8.
 struct Children : SecuredFixture, Fanout {
   Children() {
     as("admin");
     api->set_fanout(*this);
     broker.apply(metastore::RegisterMember{"n2", "h:1", "c:1", "boot", {"d2"}, UnixMillis(1)});
-    broker.apply(
-        metastore::RaiseFeatureLevel{kFanoutFeatureLevel, broker.view()->versions.members});
     broker.read_ranges = [this](const metastore::TopicRowPtr& row) {
       ++reads;
       if (owner_error) return answer(*owner_error);
@@ -226,17 +224,6 @@ TEST(Children, ParentThatThisNodeLearnsOfLate_IsStillProtected) {
   EXPECT_THAT(f.create(R"("parent":"late")"), StartsWith("403 "));
 }
 
-TEST(Children, BelowFeatureLevel4_CannotBeLinked) {
-  Fixture f;
-  f.topic("orders");
-  f.topic("audit");
-  EXPECT_THAT(Children::text(f.post("/v1/topics/orders/children", R"({"child":"audit"})")),
-              refused(409, "feature level 4"));
-  EXPECT_THAT(Children::text(f.post("/v1/topics", R"({"name":"kid","parent":"orders"})")),
-              refused(409, "feature level 4"));
-  EXPECT_EQ(f.get("/v1/topics/orders/children").status, 200);
-}
-
 TEST(Children, OwnerWhoMayNotConsumeTheParent_CannotReadItThroughAChild) {
   Children f;
   f.add("eve", {{GrantAction::create, {"*"}}, {GrantAction::consume, {"kid", "audit"}}});
@@ -249,8 +236,6 @@ TEST(Children, OwnerWhoMayNotConsumeTheParent_CannotReadItThroughAChild) {
 
 TEST(Children, NewOwner_IsSetOnlyByAnAdminAndTakesOverTheRights) {
   Children f;
-  f.broker.apply(
-      metastore::RaiseFeatureLevel{kFairQueueFeatureLevel, f.broker.view()->versions.members});
   for (const char* user : {"ann", "eve"}) f.add(user, {{GrantAction::create, {"*"}}});
   f.give("orders", "eve");
   f.as("eve");

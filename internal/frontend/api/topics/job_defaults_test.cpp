@@ -1,4 +1,4 @@
-// What the setting `defaults` changes for new topics and for acks.
+// The backoff and the keep_acked_ms of new topics, and the refusal of unclear acks.
 #include <gtest/gtest.h>
 
 #include "internal/frontend/api/api_for_test.h"
@@ -8,15 +8,6 @@ namespace narad::api {
 namespace {
 
 struct DefaultsFixture : Fixture {
-  static Options with_job_defaults() {
-    Options options;
-    options.job_defaults = true;
-    return options;
-  }
-  explicit DefaultsFixture(std::uint64_t level) : Fixture(with_job_defaults()) {
-    if (level > kBaseFeatureLevel)
-      broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
-  }
   Topic created(const std::string& name, std::string more = {}) {
     topic(name, std::move(more));
     return broker.view()->topics.get(name)->topic;
@@ -24,7 +15,7 @@ struct DefaultsFixture : Fixture {
 };
 
 TEST(JobDefaults, NewTopic_BacksOffAndFreesUnlessTheRequestSaysOtherwise) {
-  DefaultsFixture f(kFreeingFeatureLevel);
+  DefaultsFixture f;
   const Topic usual = f.created("usual");
   EXPECT_EQ(usual.backoff(), (Backoff{1'000, 200, 300'000}));
   EXPECT_EQ(usual.keep_acked, 3'600'000);
@@ -38,7 +29,7 @@ TEST(JobDefaults, NewTopic_BacksOffAndFreesUnlessTheRequestSaysOtherwise) {
 }
 
 TEST(JobDefaults, TopicThatBecomesAnArchive_KeepsItsAckedMessages) {
-  DefaultsFixture f(kFreeingFeatureLevel);
+  DefaultsFixture f;
   const auto after_edit = [&f](const std::string& name, std::string more, std::string change) {
     (void)f.created(name, std::move(more));
     EXPECT_EQ(f.patch("/v1/topics/" + name, std::move(change)).status, 200) << name;
@@ -57,7 +48,7 @@ TEST(JobDefaults, TopicThatBecomesAnArchive_KeepsItsAckedMessages) {
 }
 
 TEST(JobDefaults, ImportMakesAnArchiveButNamesTheHour_ANoteSaysSo) {
-  DefaultsFixture f(kFreeingFeatureLevel);
+  DefaultsFixture f;
   (void)f.created("t");
   const std::string file = R"({"topics":[{"name":"t","retention_ms":-1,"keep_acked_ms":3600000}]})";
   const auto has_note = [&] {
@@ -68,26 +59,8 @@ TEST(JobDefaults, ImportMakesAnArchiveButNamesTheHour_ANoteSaysSo) {
   EXPECT_FALSE(has_note());
 }
 
-TEST(JobDefaults, BelowTheirFeatureLevels_ATopicIsStillCreated) {
-  const Topic topic = DefaultsFixture(kBaseFeatureLevel).created("t");
-  EXPECT_EQ(topic.backoff(), Backoff());
-  EXPECT_EQ(topic.keep_acked, 0);
-}
-
-TEST(JobDefaults, NewClusterThatIsRaisingItsLevel_GivesThemToItsFirstTopic) {
-  DefaultsFixture f(kBaseFeatureLevel);
-  f.broker.on_catch_up = [&f] {
-    const metastore::ViewPtr view = f.broker.view();
-    if (view->feature_level == kBaseFeatureLevel)
-      f.broker.apply(metastore::RaiseFeatureLevel{kSupportedFeatureLevel, view->versions.members});
-  };
-  const Topic topic = f.created("t");
-  EXPECT_EQ(topic.backoff(), (Backoff{1'000, 200, 300'000}));
-  EXPECT_EQ(topic.keep_acked, 3'600'000);
-}
-
 TEST(JobDefaults, AckThatMayHaveMeantAFailure_IsRefused) {
-  DefaultsFixture f(kFreeingFeatureLevel);
+  DefaultsFixture f;
   f.topic("t");
   const std::string base = "/v1/topics/t/ack?receipt_handle=0:0:1";
   for (const char* query : {"&mode=", "&extend=", "&reason=x", "&mode=ack&reason=x"})

@@ -13,10 +13,7 @@ using testing::HasSubstr;
 using testing::Not;
 
 struct WithStore : Fixture {
-  explicit WithStore(std::uint64_t level = kTieringFeatureLevel) {
-    broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
-    broker.apply(metastore::SetStoreId{5});
-  }
+  WithStore() { broker.apply(metastore::SetStoreId{5}); }
   // Both return the status and the body.
   std::string create(std::string_view name, std::string_view fields) {
     const auto r = post("/v1/topics", cat(R"({"partitions":1,"name":")", name, "\",", fields, '}'));
@@ -51,15 +48,6 @@ TEST(LocalRetention, BadValue_Is400WithTheLimit) {
   }
 }
 
-TEST(LocalRetention, BelowLevelNine_IsRefusedUnlessItIsOff) {
-  WithStore f(8);
-  EXPECT_THAT(f.create("t", R"("local_retention_ms":1000)"),
-              ContainsRegex("^409 .*feature level 9"));
-  EXPECT_THAT(f.create("t", R"("local_retention_ms":0)"), testing::StartsWith("201 "));
-  EXPECT_THAT(f.change(R"("local_retention_ms":1000)"), ContainsRegex("^409 .*feature level 9"));
-  EXPECT_THAT(f.change(R"("local_retention_ms":0)"), testing::StartsWith("200 "));
-}
-
 TEST(LocalRetention, Child_InheritsItOnlyAsAReplica) {
   WithStore f;
   f.create("t", R"("local_retention_ms":7200000)");
@@ -85,7 +73,6 @@ TEST(LocalRetention, PartitionStats_ShowTheObjectsAlsoAfterItIsTurnedOff) {
   PartitionStat& stat = f.broker.partial_stats.emplace().emplace_back();
   stat.upload_lag_bytes = 7;
   stat.upload_lag_ms = 9;
-  f.headers["X-Narad-Client"] = "test";
   const std::string body = f.get("/v1/topics/t").body;
   expect_fits("TopicWithStats", body);
   EXPECT_THAT(

@@ -11,11 +11,7 @@ using ::testing::HasSubstr;
 
 // The topic `t` is protected, and has a retention of two hours.
 struct ProtectionFixture : Fixture {
-  ProtectionFixture() {
-    broker.apply(
-        metastore::RaiseFeatureLevel{kProtectionFeatureLevel, broker.view()->versions.members});
-    topic("t", R"(,"retention_ms":7200000,"protected":true)");
-  }
+  ProtectionFixture() { topic("t", R"(,"retention_ms":7200000,"protected":true)"); }
   bool is_protected() const { return broker.view()->topics.find("t")->topic.is_protected; }
 };
 
@@ -75,8 +71,6 @@ TEST(ProtectedTopic, Import_TurnsItOnButNeverOff) {
 
 TEST(ProtectedTopic, Owner_MayProtectButNeitherLiftThatNorBindTheParentOfAnother) {
   SecuredFixture f;
-  f.broker.apply(
-      metastore::RaiseFeatureLevel{kProtectionFeatureLevel, f.broker.view()->versions.members});
   f.add("ana", {});
   f.as("admin");
   f.topic("t");
@@ -89,13 +83,6 @@ TEST(ProtectedTopic, Owner_MayProtectButNeitherLiftThatNorBindTheParentOfAnother
   EXPECT_EQ(f.patch("/v1/topics/t", R"({"protected":true})").status, 200);
   EXPECT_EQ(f.patch("/v1/topics/t", R"({"protected":false})").status, 403);
   EXPECT_EQ(f.patch("/v1/topics/c", R"({"protected":true})").status, 403);
-}
-
-TEST(ProtectedTopic, BelowItsFeatureLevel_CannotBeSet) {
-  Fixture f;
-  f.topic("t");
-  EXPECT_EQ(f.patch("/v1/topics/t", R"({"protected":true})").status, 409);
-  EXPECT_EQ(f.post("/v1/topics", R"({"name":"u","protected":true})").status, 409);
 }
 
 }  // namespace

@@ -31,23 +31,19 @@ std::string backoff_warning(const Topic& topic) {
 
 }  // namespace
 
-Task<std::optional<http::Response>> refuse_retries(Context& context, const Call& call,
-                                                   std::string topic,
-                                                   metastore::RetryPatch& patch) {
-  const std::uint64_t level = metastore::level_of_settings(metastore::TopicPatch{.retries = patch});
-  if (level == 0) co_return std::nullopt;
+std::optional<http::Response> refuse_retries(const Context& context, const Call& call,
+                                             std::string_view topic, metastore::RetryPatch& patch) {
   const std::string target = patch.dead_letter_topic.value_or("");
-  if (!target.empty() && !security::may(call.caller, GrantAction::produce, target)) {
-    co_return forbidden(cat("user ", security::name_of(call.caller), " has no produce grant on ",
-                            target, ", which is needed to make it a dead-letter topic"));
+  if (target.empty()) return std::nullopt;
+  if (!security::may(call.caller, GrantAction::produce, target)) {
+    return forbidden(cat("user ", security::name_of(call.caller), " has no produce grant on ",
+                         target, ", which is needed to make it a dead-letter topic"));
   }
-  if (!target.empty()) {
-    const Result<void> safe =
-        security::check_link_reveals_nothing(*context.broker.view(), call.caller, topic, target);
-    if (!safe) co_return forbidden(safe.error().text());
-    patch.dead_letter_user = security::link_maker(call.caller, *context.broker.view());
-  }
-  co_return co_await refuse_below_level(context, level);
+  const Result<void> safe =
+      security::check_link_reveals_nothing(*context.broker.view(), call.caller, topic, target);
+  if (!safe) return forbidden(safe.error().text());
+  patch.dead_letter_user = security::name_of(call.caller);
+  return std::nullopt;
 }
 
 std::vector<std::string> surprises_of(const Topic* before, const Topic& after,

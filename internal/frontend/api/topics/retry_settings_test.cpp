@@ -13,11 +13,10 @@ using testing::HasSubstr;
 using testing::Not;
 using testing::StartsWith;
 
-// A cluster at the given feature level, with the topic "dead".
+// A cluster with the topic "dead".
 struct Retries : SecuredFixture {
-  explicit Retries(std::uint64_t level = kClientsFeatureLevel) {
+  Retries() {
     as("admin");
-    broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
     topic("dead");
   }
   static std::string text(const http::Response& r) { return cat(r.status, " ", r.body); }
@@ -79,15 +78,8 @@ TEST(RetrySettings, NamingATarget_NeedsAProduceGrantOnIt) {
               answers(403, "no produce grant on other"));
 }
 
-TEST(RetrySettings, BelowFeatureLevel5_CannotBeTurnedOn) {
-  Retries f(4);
-  EXPECT_THAT(f.create(kLimit), answers(409, "feature level 5"));
-  EXPECT_THAT(f.create(R"("max_deliveries":0,"dead_letter_topic":"")"), StartsWith("201 "));
-  EXPECT_THAT(f.change(R"("redelivery_backoff_ms":1)"), answers(409, "feature level 5"));
-}
-
 TEST(RetrySettings, Link_RecordsItsMakerAndMustNotRevealTheSource) {
-  Retries f(kFairQueueFeatureLevel);
+  Retries f;
   f.add("ann", {{GrantAction::create, {"*"}}, {GrantAction::produce, {"dead"}}});
   f.add("eve", {{GrantAction::create, {"*"}},
                 {GrantAction::produce, {"dead"}},
@@ -111,7 +103,7 @@ TEST(RetrySettings, Link_RecordsItsMakerAndMustNotRevealTheSource) {
 }
 
 TEST(RetrySettings, Link_MustNotRevealTheSourceFurtherOnOrLater) {
-  Retries f(kFairQueueFeatureLevel);
+  Retries f;
   f.topic("last");
   ASSERT_THAT(f.change(R"("max_deliveries":1,"dead_letter_topic":"last")", "dead"),
               StartsWith("200 "));

@@ -14,10 +14,10 @@ using EarlyResponse = std::optional<http::Response>;
 
 constexpr int kSchemaTries = 3;
 
-// Below feature level 5, some nodes may be unable to read or compile such a version.
-bool must_wait_for_level(const Context& context, const NewSchema& schema) {
-  return context.broker.view()->feature_level < kClientsFeatureLevel &&
-         (schema.strict || schema.extended);
+// A version may have been stored with its white space.
+bool is_current(const metastore::TopicRow* row, const std::string& compacted) {
+  return row != nullptr && row->schema() != nullptr &&
+         json::compact(row->schema()->text).value_or("") == compacted;
 }
 
 Result<void> check_base_version(const metastore::TopicRow& row, const NewSchema& schema) {
@@ -44,7 +44,7 @@ Result<bool> is_compatible_change(const metastore::TopicRow& row, schemas::Schem
     NARAD_TRY(next, schemas::compile_stored(row.topic.name, version));
   }
   if (jsonschema::same_but_for_annotations(*previous, *next)) return false;
-  if (!schema.strict) {
+  if (!schema.strict) {  // an export may have lenient versions
     NARAD_TRY(jsonschema::check_evolution(latest.text, schema.text));
   } else if (auto widened = jsonschema::check_widening(*previous, *next); !widened) {
     return widened.error();
@@ -75,18 +75,17 @@ Task<Result<NewSchema>> read_schema(Context& context, const http::Request& reque
   if (base_version.value_or(0) < 0) {
     co_return Error(Errc::invalid_argument, "schema_base_version must not be negative");
   }
+  // The parameter is retired, and has no effect.
   const std::string asked = http::Query(request.query()).first("strict_schema").value_or("false");
   if (asked != "true" && asked != "false")
     co_return Error(Errc::invalid_argument, "strict_schema must be true or false");
-  const bool strict = asked == "true" || uses_contract_3(context, request);
   std::string compacted = json::compact(text).value_or(text);
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
-  const bool is_stored = row != nullptr && row->schema() != nullptr &&
-                         json::compact(row->schema()->text).value_or("") == compacted;
-  NARAD_CO_TRY(const schemas::SchemaPtr compiled,
-               co_await context.schemas.compile_new(compacted, strict, is_stored));
-  co_return NewSchema{std::move(compacted), strict, compiled->uses_extended_syntax(), compiled,
-                      base_version};
+  const bool is_stored = is_current(row.get(), compacted);
+  const auto compiled = co_await context.schemas.compile_new(compacted, true, is_stored);
+  if (compiled) co_return NewSchema{std::move(compacted), true, compiled.value(), base_version};
+  if (!is_stored || row->schema()->strict) co_return compiled.error();
+  co_return NewSchema{std::move(compacted), false, {}, base_version};
 }
 
 Task<EarlyResponse> prepare_first_schema(Context& context, const http::Request& request,
@@ -95,10 +94,6 @@ Task<EarlyResponse> prepare_first_schema(Context& context, const http::Request& 
   if (!spec.schema) co_return std::nullopt;
   auto schema = co_await read_schema(context, request, spec.name, *spec.schema);
   if (!schema) co_return fail(context.env.log, kOp, schema.error());
-  if (must_wait_for_level(context, schema.value())) {
-    EarlyResponse refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
-    if (refusal) co_return refusal;
-  }
   const metastore::ViewPtr view = context.broker.view();
   if (!view->topics.contains(spec.name)) {
     const auto fits = metastore::check_schema_room(*view, nullptr, schema.value().text.size());
@@ -112,10 +107,6 @@ Task<EarlyResponse> prepare_first_schema(Context& context, const http::Request& 
 Task<EarlyResponse> check_schema_preconditions(Context& context, const Call& call,
                                                const std::string& topic, const NewSchema& schema) {
   constexpr std::string_view kOp = "alter topic";
-  if (must_wait_for_level(context, schema)) {
-    EarlyResponse refusal = co_await refuse_below_level(context, kClientsFeatureLevel);
-    if (refusal) co_return refusal;
-  }
   // A stale view could take a changed schema for the current one, and answer without a write.
   const Result<void> current = co_await context.broker.catch_up();
   if (!current) co_return fail_write(context, call, kOp, current.error());
@@ -141,8 +132,13 @@ Task<Result<bool>> check_next_schema(Context& context, metastore::TopicRowPtr ro
                     "cannot change the schema of a child topic: it uses its parent's schema");
   }
   NARAD_CO_TRY(check_base_version(*row, schema));
+  if (is_current(row.get(), schema.text)) co_return false;
+  if (!schema.strict) {
+    co_return Error(Errc::conflict,
+                    cat("the schema of ", row->topic.name,
+                        " has just changed: read the current schema and apply the change to it"));
+  }
   if (row->schema() != nullptr) {
-    if (row->schema()->text == schema.text) co_return false;
     NARAD_CO_TRY(const bool changed, co_await compare_schema(context, row, schema));
     if (!changed) co_return false;
   }
@@ -171,7 +167,7 @@ Task<http::Response> get_schema(Context& context, http::Request request) {
   if (!context.broker.view()->topics.contains(name)) (void)co_await context.broker.catch_up();
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
-  if (auto denied = check_read(context.options, call_of(request).caller, row->topic)) {
+  if (auto denied = check_read(call_of(request).caller, row->topic)) {
     co_return std::move(*denied);
   }
   co_return http::json_response(200, history_body(*row));

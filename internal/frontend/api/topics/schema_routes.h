@@ -10,16 +10,17 @@ namespace narad::api {
 
 // A schema of a request that is valid by itself.
 struct NewSchema {
-  std::string text;       // compacted
-  bool strict = false;    // the request uses contract 3
-  bool extended = false;  // Schema::uses_extended_syntax()
+  std::string text;  // compacted
+  // False only for a version that is lenient already, in the topic or in an imported file.
+  bool strict = true;
   // Weak, because many requests may wait at once and a compiled schema can be large.
   std::weak_ptr<const jsonschema::Schema> compiled;
   std::optional<std::int64_t> base_version;  // the request's schema_base_version
 };
 
 // Compiles the schema that a request has for `topic`. Returns invalid_argument ("invalid schema:
-// …").
+// …"). The text of the topic's current version is always accepted, even if only a lenient version
+// may have it.
 Task<Result<NewSchema>> read_schema(Context& context, const http::Request& request,
                                     const std::string& topic, const std::string& text,
                                     std::optional<std::int64_t> base_version = {});
@@ -30,8 +31,8 @@ Task<std::optional<http::Response>> prepare_first_schema(Context& context,
                                                          const http::Request& request,
                                                          metastore::TopicSpec& spec);
 
-// Checks the cluster's feature level and `base_version`, so that a PATCH that fails either of them
-// changes nothing. Returns the response if the request is refused.
+// Checks `base_version`, so that a PATCH with a wrong one changes nothing. Returns the response if
+// the request is refused.
 Task<std::optional<http::Response>> check_schema_preconditions(Context& context, const Call& call,
                                                                const std::string& topic,
                                                                const NewSchema& schema);

@@ -13,12 +13,13 @@ namespace {
 using testing::HasSubstr;
 
 struct SchemaFixture : Fixture {
-  explicit SchemaFixture(std::uint64_t level = kClientsFeatureLevel) {
-    const auto raised =
-        broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
-    NARAD_ASSERT(raised.done(), raised.text);
+  // Stores a first version as releases before 0.16.0 could.
+  void create_lenient(const std::string& name, const std::string& schema) {
+    topic(name);
+    const auto put =
+        broker.apply(metastore::PutSchema{name, row(name).topic.incarnation, 1, schema});
+    NARAD_ASSERT(put.done(), put.text);
   }
-  void use_contract_3() { headers["X-Narad-Client"] = "test"; }
   http::Response create(const std::string& name, const std::string& schema) {
     return post("/v1/topics", cat(R"({"name":")", name, R"(","schema":)", schema, "}"));
   }
@@ -58,7 +59,6 @@ TEST(GetSchema, History_IsCompactAndOldestFirst) {
               HasSubstr(R"("schema_version":0,"partition_stats")"));
   f.broker.apply(
       metastore::PutSchema{"orders", f.row().topic.incarnation, 1, "{ \"maximum\": 1.0 }"});
-  f.use_contract_3();
   EXPECT_EQ(f.change("{ \"maximum\": 18446744073709551615 }").status, 200);
   EXPECT_EQ(f.row().schema()->text, R"({"maximum":18446744073709551615})");
   const std::string body = f.get("/v1/topics/orders/schema").body;
@@ -75,7 +75,6 @@ TEST(ChangeSchema, SameSchemaOrOtherAnnotations_AddNoVersion) {
   SchemaFixture f;
   f.create("orders", R"({"type":"object","required":["id"]})");
   EXPECT_EQ(f.change(R"({"required":["id"],"type":"object"})").status, 200);
-  f.use_contract_3();
   EXPECT_EQ(f.change(R"({"title":"Order","required":["id"],"type":"object"})").status, 200);
   EXPECT_EQ(f.row().schemas.size(), 1u);
   // Another node has added a version that this one has not applied yet.
@@ -100,69 +99,94 @@ TEST(ChangeSchema, WrongBaseVersion_ChangesNothing) {
   EXPECT_EQ(f.row().schemas.size(), 2u);
 }
 
-TEST(ChangeSchema, NestedNarrowing_IsRefusedOnlyByContract3) {
+TEST(ChangeSchema, NestedNarrowing_IsRefused) {
   SchemaFixture f;
   f.create("orders", R"({"properties":{"qty":{"type":"integer"}}})");
   const std::string narrower = R"({"properties":{"qty":{"type":"integer","maximum":3}}})";
-  f.use_contract_3();
   const auto refused = f.change(narrower);
   EXPECT_EQ(refused.status, 400);
   EXPECT_THAT(f.error(refused), HasSubstr("/properties/qty/maximum was added"));
   EXPECT_EQ(f.produce("orders", R"({"qty":9})"), 202);
-  f.headers.clear();
-  EXPECT_EQ(f.change(narrower).status, 200);
 }
 
 TEST(StrictSchema, AppliesToEveryProducerAndToChildren) {
   SchemaFixture f;
-  f.create("lenient", R"({"format":"date"})");
-  f.use_contract_3();
+  f.create_lenient("lenient", R"({"format":"date"})");
   EXPECT_EQ(f.create("orders", "false").status, 400);
   EXPECT_EQ(f.create("deep", cat(R"({"default":)", std::string(63, '['), std::string(63, ']'), "}"))
                 .status,
             201);
   f.create("orders", R"({"format":"date","type":"string"})");
   EXPECT_EQ(f.produce("lenient", "\"soon\""), 202);
-  f.headers.clear();
   f.topic("child", R"(,"parent":"orders")");
   EXPECT_EQ(f.produce("orders", "\"soon\""), 400);
   EXPECT_EQ(f.produce("child", "\"soon\""), 400);
-  f.use_contract_3();
   EXPECT_EQ(f.change(R"({"format":"date"})").status, 200);
   EXPECT_EQ(f.produce("child", "\"soon\""), 400);
   EXPECT_EQ(f.produce("child", "7"), 202);
 }
 
-TEST(StrictSchema, Flag_IsStoredAndNeedsFeatureLevel5) {
+TEST(StrictSchema, Flag_IsStoredWhateverTheQuerySays) {
   const metastore::SchemaVersion version{1, "true", RaftIndex(7), true};
   EXPECT_EQ(metastore::decode_schema(metastore::encode_schema(version)).value(), version);
-  EXPECT_EQ(metastore::level_needed(metastore::PutSchema{"a", Incarnation(1), 1, "true", true}),
-            kClientsFeatureLevel);
-  SchemaFixture f(kFanoutFeatureLevel);
-  EXPECT_EQ(f.create("orders", "{}").status, 201);
-  // Nodes of an earlier release could not compile these.
-  EXPECT_EQ(f.create("a", R"({"$schema":"http://json-schema.org/draft-06/schema#"})").status, 409);
-  EXPECT_EQ(f.change(R"json({"pattern":"^(?!a)"})json").status, 409);
-  f.use_contract_3();
-  EXPECT_THAT(f.create("a", "true").body, HasSubstr("feature level 5"));
-  EXPECT_EQ(f.change("true").status, 409);
+  SchemaFixture f;
+  for (const std::string asked : {"true", "false"}) {
+    const std::string body = cat(R"({"name":")", asked, R"(","schema":{}})");
+    ASSERT_EQ(f.post("/v1/topics?strict_schema=" + asked, body).status, 201);
+    EXPECT_TRUE(f.row(asked).schema()->strict);
+  }
 }
 
-TEST(SchemaLimits, FullHistory_IsRefusedByTheApiAndFromLevel5ByApply) {
-  for (const std::uint64_t level : {kFanoutFeatureLevel, kClientsFeatureLevel}) {
-    const auto applied = level == kClientsFeatureLevel ? metastore::ResultCode::conflict
-                                                       : metastore::ResultCode::done;
-    SchemaFixture f(level);
-    f.topic("orders");
-    f.fill_history("orders", 999, 12);
-    EXPECT_EQ(f.change("true").status, 200);
-    EXPECT_EQ(f.change("true").status, 200);  // adds nothing
-    EXPECT_THAT(f.error(f.change("{}")), HasSubstr("the limit is 1000"));
-    EXPECT_EQ(f.apply_next_version(), applied);
-    f.fill_history("orders", 8, 512 << 10);
-    EXPECT_EQ(f.change("true").status, 409);
-    EXPECT_EQ(f.apply_next_version(), applied);
+// Texts that a strict version may not have.
+std::vector<std::string> only_lenient_schemas() {
+  return {"false", cat(R"({ "title":")", std::string(300 << 10, 'a'), "\" }")};
+}
+
+TEST(LenientSchema, SentAgainUnchanged_IsAcceptedAndAddsNoVersion) {
+  for (const std::string& schema : only_lenient_schemas()) {
+    SchemaFixture f;
+    f.create_lenient("orders", schema);
+    EXPECT_EQ(f.change(schema, R"(,"retention_ms":7200000)").status, 200);
+    EXPECT_EQ(f.row().topic.retention_ms, 7'200'000);
+    EXPECT_EQ(f.row().schemas.size(), 1u);
+    EXPECT_EQ(f.error(f.create("orders", schema)), "topic already exists");
+    EXPECT_EQ(f.create("other", schema).status, 400);
   }
+}
+
+TEST(LenientSchema, SentAgainToANodeThatHasMissedAVersion_Is409) {
+  SchemaFixture f;
+  f.create_lenient("orders", "false");
+  f.broker.on_catch_up = [&] { f.apply_next_version(); };
+  EXPECT_EQ(f.change("false").status, 409);
+  EXPECT_EQ(f.row().schemas.size(), 2u);
+}
+
+TEST(LenientSchema, ExportAndImport_KeepItLenient) {
+  std::vector<std::string> schemas = only_lenient_schemas();
+  schemas.emplace_back(R"({"format":"date"})");
+  for (const std::string& schema : schemas) {
+    SchemaFixture f, other;
+    f.create_lenient("orders", schema);
+    const std::string file = f.post("/v1/cluster/export").body;
+    for (int round = 0; round < 2; ++round)
+      ASSERT_EQ(other.post("/v1/cluster/import", file).status, 200);
+    ASSERT_EQ(other.row().schemas.size(), 1u);
+    EXPECT_FALSE(other.row().schema()->strict);
+  }
+}
+
+TEST(SchemaLimits, FullHistory_IsRefusedByTheApiAndByApply) {
+  SchemaFixture f;
+  f.topic("orders");
+  f.fill_history("orders", 999, 12);
+  EXPECT_EQ(f.change("true").status, 200);
+  EXPECT_EQ(f.change("true").status, 200);  // adds nothing
+  EXPECT_THAT(f.error(f.change("{}")), HasSubstr("the limit is 1000"));
+  EXPECT_EQ(f.apply_next_version(), metastore::ResultCode::conflict);
+  f.fill_history("orders", 8, 512 << 10);
+  EXPECT_EQ(f.change("true").status, 409);
+  EXPECT_EQ(f.apply_next_version(), metastore::ResultCode::conflict);
 }
 
 TEST(SchemaLimits, FullCluster_RefusesEvenAFirstVersion) {

@@ -114,9 +114,7 @@ Result<void> check_setting(const TopicSetting& setting, const metastore::TopicPa
   if (is_retention(setting) && number != 0 && number != kKeepForEver &&
       number < entrance.retention_ms_min) {
     return bad_input(cat("retention_ms must be at least ", entrance.retention_ms_min,
-                         entrance.zero_retention_is_for_ever
-                             ? " (0 or -1 to keep for ever)"
-                             : " (0 for the server's default, -1 to keep for ever)"));
+                         " (0 or -1 to keep for ever)"));
   }
   if (setting.kind == SettingKind::topic && !value->text.empty()) {
     const Result<void> valid = validate_topic_name(value->text);
@@ -132,7 +130,7 @@ Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& default
                               const Entrance& entrance) {
   for (const TopicSetting& setting : topic_settings()) {
     NARAD_TRY(check_setting(setting, patch, entrance));
-    if (is_retention(setting) && entrance.zero_retention_is_for_ever) continue;
+    if (is_retention(setting)) continue;
     if (setting.has_default && setting.field.get(patch) == TopicValue())
       setting.field.set(patch, setting.field.get(defaults).value_or(TopicValue()));
   }
@@ -142,24 +140,18 @@ Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& default
   return ok();
 }
 
-void add_default_backoff(const Options& options, const metastore::State& state,
-                         metastore::RetryPatch& retries) {
+void add_default_backoff(metastore::RetryPatch& retries) {
   constexpr Backoff kUsual{1'000, 200, 300'000};
-  if (!options.job_defaults || retries.redelivery_backoff_ms ||
-      state.feature_level < kQueueFeatureLevel)
-    return;
+  if (retries.redelivery_backoff_ms) return;
   const std::int64_t most = retries.redelivery_backoff_max_ms.value_or(kUsual.max_ms);
   retries.redelivery_backoff_ms = most > 0 ? std::min(kUsual.first_ms, most) : kUsual.first_ms;
   retries.redelivery_backoff_percent = retries.redelivery_backoff_percent.value_or(kUsual.percent);
   retries.redelivery_backoff_max_ms = most;
 }
 
-std::int64_t default_keep_acked(const Options& options, const metastore::State& state,
-                                const metastore::TopicSpec& spec) {
-  const std::int64_t kept = metastore::default_keep_acked(state, spec);
-  return options.job_defaults && kept != 0 && spec.retention_ms > kDefaultKeepAckedMs
-             ? kDefaultKeepAckedMs
-             : kept;
+std::int64_t keep_acked_of_new_topic(const metastore::TopicSpec& spec) {
+  const std::int64_t kept = metastore::default_keep_acked(spec);
+  return kept != 0 && spec.retention_ms > kDefaultKeepAckedMs ? kDefaultKeepAckedMs : kept;
 }
 
 bool starts_archive(const Topic& topic, const metastore::TopicPatch& patch) {

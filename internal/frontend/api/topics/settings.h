@@ -19,15 +19,15 @@ using metastore::topic_setting;
 using metastore::topic_settings;
 using metastore::TopicSetting;
 
-// A way in which settings arrive, with the released rules in which it differs from the others.
+// A way in which settings arrive, with the rules in which it differs from the others.
 struct Entrance {
   std::int64_t retention_ms_min = kRetentionMillisMin;
-  bool zero_retention_is_for_ever = true;  // otherwise it selects the default; -1 always is
-  std::size_t name_bytes_max = SIZE_MAX;   // of a new topic, in addition to validate_topic_name()
+  std::size_t name_bytes_max = SIZE_MAX;  // of a new topic, in addition to validate_topic_name()
   std::array<std::string_view, 4> without_zero = {};  // the settings that must not be 0
 };
-inline constexpr Entrance kContract2{.zero_retention_is_for_ever = false};
-inline constexpr Entrance kContract3{.name_bytes_max = 200};
+// Only new names have this limit. Stored topics, and so the files that define them, may have longer
+// ones.
+inline constexpr Entrance kHttpApi{.name_bytes_max = 200};
 inline constexpr Entrance kSqsEndpoint{.retention_ms_min = 60'000};
 // An export may contain queues of the SQS endpoint.
 inline constexpr Entrance kDefinitions{
@@ -49,13 +49,11 @@ Result<void> check_setting(const TopicSetting& setting, const metastore::TopicPa
 Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& defaults,
                               const Entrance& entrance);
 
-// These two give a new topic the defaults that depend on the feature level. The first does nothing
-// if a backoff is named. The second is like metastore::default_keep_acked().
-void add_default_backoff(const Options& options, const metastore::State& state,
-                         metastore::RetryPatch& retries);
-std::int64_t default_keep_acked(const Options& options, const metastore::State& state,
-                                const metastore::TopicSpec& spec);
-inline constexpr std::int64_t kDefaultKeepAckedMs = 3'600'000;  // with Options::job_defaults
+// Gives a new topic the default backoff, unless `retries` names one.
+void add_default_backoff(metastore::RetryPatch& retries);
+// Like metastore::default_keep_acked(), but at most kDefaultKeepAckedMs.
+std::int64_t keep_acked_of_new_topic(const metastore::TopicSpec& spec);
+inline constexpr std::int64_t kDefaultKeepAckedMs = 3'600'000;
 // Whether the patch starts tiering, or keeps messages forever.
 bool starts_archive(const Topic& topic, const metastore::TopicPatch& patch);
 // A topic that becomes an archive gives up that default, as if it had been created as one.

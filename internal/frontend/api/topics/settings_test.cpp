@@ -30,8 +30,6 @@ TEST(TopicSettings, EachOne_SurvivesTheEncodingOfBothCommands) {
         << setting.name;
     EXPECT_EQ(setting.field.get(std::get<metastore::UpdateTopic>(updated)), sample_of(setting))
         << setting.name;
-    EXPECT_EQ(metastore::level_needed(created), setting.level) << setting.name;
-    EXPECT_EQ(metastore::level_needed(updated), setting.change_level) << setting.name;
   }
 }
 
@@ -42,7 +40,7 @@ TEST(TopicSettings, EachOne_ReadsBackFromItsJson) {
     json::Fields fields(body.value().root());
     metastore::TopicPatch patch;
     EXPECT_TRUE(read_setting(fields, setting, patch) && fields.finish() &&
-                check_setting(setting, patch, kContract3))
+                check_setting(setting, patch, kHttpApi))
         << setting.name;
     EXPECT_EQ(setting.field.get(patch), sample_of(setting)) << setting.name;
   }
@@ -54,7 +52,7 @@ TEST(TopicSettings, NumberOutsideTheRange_IsRefusedWithALimitThatIsTrue) {
     for (const std::int64_t number : {std::int64_t{-1}, std::int64_t{1} << 32}) {
       metastore::TopicPatch patch;
       setting.field.set(patch, TopicValue{number});
-      EXPECT_EQ(check_setting(setting, patch, kContract3).has_value(), setting.in_range(number))
+      EXPECT_EQ(check_setting(setting, patch, kHttpApi).has_value(), setting.in_range(number))
           << setting.name;
     }
     const std::int64_t limit = setting.max != INT64_MAX ? setting.max : setting.min;

@@ -2,7 +2,6 @@
 
 #include <chrono>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/messages/interface/queues.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -52,9 +51,7 @@ Task<ChangeReport> report_retention(Context& context, metastore::TopicRowPtr top
   if (!shortens_retention(topic->topic, retention_ms) || queues == nullptr) co_return report;
   const std::chrono::milliseconds wanted(retention_ms.value_or(0));
   // This comes first, because it waits for the delayed messages that are still in a WAL.
-  std::chrono::milliseconds needed{0};
-  if (context.broker.view()->feature_level >= kOneMessageFeatureLevel)
-    needed = co_await queues->retention_needed(topic);
+  const std::chrono::milliseconds needed = co_await queues->retention_needed(topic);
   const messages::ExpiringReport found = co_await queues->expiring(topic, wanted.count());
   const bool complete = found.uncounted.empty();
   report.expiring = {found.count.total(), complete};

@@ -12,9 +12,6 @@ using ::testing::HasSubstr;
 using ::testing::Not;
 
 struct SpaceFixture : Fixture {
-  explicit SpaceFixture(std::uint64_t level = kFreeingFeatureLevel) {
-    broker.apply(metastore::RaiseFeatureLevel{level, broker.view()->versions.members});
-  }
   http::Response create(std::string_view name, std::string_view more = "") {
     return post("/v1/topics", cat(R"({"name":")", name, '"', more, '}'));
   }
@@ -24,10 +21,10 @@ struct SpaceFixture : Fixture {
   }
 };
 
-TEST(KeepAcked, NewTopic_FollowsItsRetentionUnlessThatIsForeverOrTheRequestSaysOtherwise) {
+TEST(KeepAcked, NewTopicWithAShortRetention_FollowsItUnlessThatIsForeverOrTheRequestSaysOtherwise) {
   SpaceFixture f;
-  EXPECT_THAT(f.create("t", R"(,"retention_ms":7200000)").body,
-              HasSubstr(R"("keep_acked_ms":7200000,"keep_acked_follows_retention":true)"));
+  EXPECT_THAT(f.create("t", R"(,"retention_ms":3600000)").body,
+              HasSubstr(R"("keep_acked_ms":3600000,"keep_acked_follows_retention":true)"));
   EXPECT_THAT(f.changed(R"({"retention_ms":9000000})"), HasSubstr(R"("keep_acked_ms":9000000,)"));
   EXPECT_THAT(f.changed(R"({"retention_ms":-1})"),
               AllOf(Not(HasSubstr(R"("keep_acked)")),
@@ -41,7 +38,8 @@ TEST(KeepAcked, NewTopic_FollowsItsRetentionUnlessThatIsForeverOrTheRequestSaysO
 
 TEST(Surprises, RetentionOfForeverOrAMaximumWithoutAMultiplier_AreWarnedOfOnce) {
   SpaceFixture f;
-  EXPECT_THAT(f.create("t", R"(,"retention_ms":-1)").body, HasSubstr("kept forever too"));
+  EXPECT_THAT(f.create("t", R"(,"retention_ms":-1,"redelivery_backoff_ms":0)").body,
+              HasSubstr("kept forever too"));
   EXPECT_THAT(f.changed(R"({"redelivery_backoff_ms":10000,"redelivery_backoff_max_ms":60000})"),
               AllOf(HasSubstr("the backoff stays at 10s"), Not(HasSubstr("kept forever"))));
   EXPECT_THAT(f.changed(R"({"visibility_timeout_ms":5000})"), Not(HasSubstr("warnings")));
@@ -54,14 +52,14 @@ TEST(KeepAcked, TieredTopic_GetsNoDefaultAndInheritsNothingBeyondItsRetention) {
   metastore::TopicSpec spec;
   spec.retention_ms = 5000;
   spec.local_retention_ms = 1000;
-  EXPECT_EQ(metastore::default_keep_acked(*f.broker.view(), spec), 0);
+  EXPECT_EQ(metastore::default_keep_acked(spec), 0);
   Topic parent;
   parent.keep_acked = 5000;
-  EXPECT_EQ(metastore::default_keep_acked(*f.broker.view(), spec, &parent), 0);
+  EXPECT_EQ(metastore::default_keep_acked(spec, &parent), 0);
   parent.local_retention_ms = 1000;
   for (const auto& [own, inherited] : {std::pair(5000, 5000), {5001, 0}, {-1, 0}}) {
     parent.keep_acked = own;
-    EXPECT_EQ(metastore::default_keep_acked(*f.broker.view(), spec, &parent), inherited);
+    EXPECT_EQ(metastore::default_keep_acked(spec, &parent), inherited);
   }
 }
 
@@ -109,19 +107,6 @@ TEST(SpaceSettings, Limits_AreShownWhileTheyAreOn) {
   EXPECT_THAT(f.changed(R"({"max_backlog_messages":0,"max_size_bytes":0,"fanout_only":false})"),
               AllOf(HasSubstr(R"("name")"), Not(HasSubstr("max_backlog")),
                     Not(HasSubstr("max_size")), Not(HasSubstr("fanout_only"))));
-}
-
-TEST(SpaceSettings, BelowFeatureLevel13_AreNotAddedAndCannotBeTurnedOn) {
-  SpaceFixture f(kFreeingFeatureLevel - 1);
-  ASSERT_EQ(f.create("t").status, 201);
-  EXPECT_EQ(f.kept("t"), 0);
-  EXPECT_THAT(f.post("/v1/cluster/export").body, Not(HasSubstr("keep_acked")));
-  EXPECT_EQ(f.post("/v1/cluster/import", R"({"topics":[{"name":"new"}]})").status, 200);
-  for (const char* member : {R"("keep_acked_ms":0)", R"("max_backlog_messages":1)",
-                             R"("max_size_bytes":1)", R"("fanout_only":true)"}) {
-    EXPECT_THAT(f.create("u", cat(',', member)).body, HasSubstr("upgrade_needed")) << member;
-    EXPECT_THAT(f.changed(cat('{', member, '}')), HasSubstr("upgrade_needed")) << member;
-  }
 }
 
 TEST(SpaceSettings, ExportAndImport_ReproduceEveryState) {

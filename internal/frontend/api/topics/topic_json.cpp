@@ -262,7 +262,7 @@ std::string topic_list_body(const std::vector<metastore::TopicRowPtr>& rows,
   return take_line(w);
 }
 
-Result<NewTopic> read_create(std::string body, const Entrance& entrance) {
+Result<NewTopic> read_create(std::string body) {
   NewTopic out;
   NARAD_TRY(auto document, json::parse_body(std::move(body), kDepthWithSchemaMax));
   NARAD_TRY(refuse_other_delay_field(document.root(), "delay_ms", "fanout_delay_ms"));
@@ -277,8 +277,6 @@ Result<NewTopic> read_create(std::string body, const Entrance& entrance) {
   read_early(d, "replication_factor", "min_in_sync", out.settings);
   d.field("paused", out.settings.paused);
   NARAD_TRY(finish_with_settings(d, out.settings));
-  if (out.settings.retention_ms == 0 && !entrance.zero_retention_is_for_ever)
-    out.settings.retention_ms.reset();
   return out;
 }
 
@@ -334,8 +332,7 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
   return out;
 }
 
-Result<TopicChange> parse_change(std::string body, const Options& options,
-                                 const Entrance& entrance) {
+Result<TopicChange> parse_change(std::string body, const Options& options) {
   std::int64_t partitions = 0;
   bool reset_retention = false;
   TopicChange change;
@@ -349,7 +346,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options,
   read_early(d, "replication_factor", "paused", settings);
   d.raw("schema", change.schema).field("schema_base_version", change.schema_base_version);
   NARAD_TRY(finish_with_settings(d, settings));
-  NARAD_TRY(check_setting(topic_setting("replication_factor"), settings, entrance));
+  NARAD_TRY(check_setting(topic_setting("replication_factor"), settings, kHttpApi));
   if (change.schema_base_version && !change.schema)
     return bad_input("schema_base_version needs schema");
   if (reset_retention && settings.retention_ms)
@@ -357,7 +354,7 @@ Result<TopicChange> parse_change(std::string body, const Options& options,
 
   if (partitions < 0 || partitions > options.max_partitions) return bad_partitions(options);
   if (partitions > 0) change.growth.partitions = static_cast<std::uint32_t>(partitions);
-  NARAD_TRY(resolve_settings(settings, default_topic(options), entrance));
+  NARAD_TRY(resolve_settings(settings, default_topic(options), kHttpApi));
   if (reset_retention) settings.retention_ms = options.default_retention_ms;
   if (!change.has_settings() && !change.growth.partitions && !change.schema) {
     return bad_input(

@@ -49,12 +49,11 @@ struct NewTopic {
   std::optional<std::string> from = {};
   bool replica = false;
 };
-// Leaves out a `retention_ms` that selects the default.
-Result<NewTopic> read_create(std::string body, const Entrance& entrance);
+Result<NewTopic> read_create(std::string body);
 // Validates the request and fills in the defaults. Does not compile the schema. Returns
 // invalid_argument for the first problem, checking in this order: name, parent, fan-out delay,
 // partitions, ordering, the other settings. The result's link names no parent if the request named
-// none. Settings that are off are left out, so that they need no feature level.
+// none. Settings that are off are left out.
 Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options,
                                             const Entrance& entrance);
 
@@ -77,8 +76,7 @@ struct TopicChange {
 };
 // Parses and validates a change request. Returns invalid_argument if a value is invalid or the
 // request changes nothing.
-Result<TopicChange> parse_change(std::string body, const Options& options,
-                                 const Entrance& entrance);
+Result<TopicChange> parse_change(std::string body, const Options& options);
 
 // Returns the topics that hold a copy of the row's partitions, itself included: a parent and then
 // its replicas. Returns none if the topic has no replica and is not one.

@@ -31,24 +31,8 @@ http::Response with_applied_steps(http::Response failure, bool settings, bool gr
 
 // Checks a new topic against the rest of the cluster. A name that is already taken passes, so that
 // the client is told that the topic exists.
-//
-// From feature level 5 on, the entry that creates the topic checks the letter case, which holds
-// under a race. Below that level it is checked here, after catching up with the leader.
-Task<std::optional<http::Response>> refuse_new_topic(Context& context, const Call& call,
-                                                     metastore::TopicSpec& spec, bool contract_3) {
-  spec.check_letter_case =
-      contract_3 && context.broker.view()->feature_level >= kClientsFeatureLevel;
-  const bool check_here = contract_3 && !spec.check_letter_case;
-  if (check_here) {
-    const Result<void> current = co_await context.broker.catch_up();
-    if (!current) co_return fail_write(context, call, "create topic", current.error());
-  }
-  const metastore::ViewPtr view = context.broker.view();
-  if (view->topics.contains(spec.name)) co_return std::nullopt;
-  Result<void> allowed = check_here ? metastore::check_letter_case(*view, spec.name) : ok();
-  if (allowed) allowed = metastore::check_a_member_stays(*view);
-  if (!allowed) co_return fail(context.env.log, "create topic", allowed.error());
-  co_return std::nullopt;
+Result<void> check_new_topic(const metastore::State& state, const std::string& name) {
+  return state.topics.contains(name) ? ok() : metastore::check_a_member_stays(state);
 }
 
 // The settings that a new replica takes from its parent, because the request has none.
@@ -57,25 +41,20 @@ struct Inherited {
   bool local_retention = false;
   bool keep_acked = false;
 
-  void copy(const metastore::State& state, const Topic& parent, metastore::TopicSpec& spec) const {
+  void copy(const Topic& parent, metastore::TopicSpec& spec) const {
     if (retention) spec.retention_ms = parent.retention_ms;
     if (local_retention) {
       spec.local_retention_ms = spec.retention_ms == 0
                                     ? parent.local_retention_ms
                                     : std::min(parent.local_retention_ms, spec.retention_ms);
     }
-    if (keep_acked) spec.keep_acked = metastore::default_keep_acked(state, spec, &parent);
+    if (keep_acked) spec.keep_acked = metastore::default_keep_acked(spec, &parent);
   }
 };
 
 // Returns the feature level that a command's settings need, apart from those that
 // refuse_retries() checks.
 template <class C>
-std::uint64_t level_without_retries(C command) {
-  command.retries = {};
-  return metastore::level_of_settings(command);
-}
-
 // Applies the settings of a change.
 Task<Result<ChangeReport>> change_settings(Context& context, const Call& call,
                                            metastore::TopicRowPtr old,
@@ -168,14 +147,6 @@ Task<http::Response> apply_change(Context& context, const Call& call, metastore:
   co_return http::json_response(200, topic_body(row->topic, report.value()));
 }
 
-// Returns a JSON body, where fail() would return plain text for an owner that is down.
-http::Response stats_failed(Context& context, const Error& error) {
-  if (error.code() != Errc::owner_down) return fail(context.env.log, "get topic", error);
-  const std::string text =
-      cat(error.text(), "; send an X-Narad-Client header to get the other partitions");
-  return fail(context.env.log, "get topic", Error(Errc::unavailable, text));
-}
-
 }  // namespace
 
 http::Response fail_write(Context& context, const Call& call, std::string_view op,
@@ -196,9 +167,7 @@ http::Response fail_operation(Context& context, const Call& call, std::string_vi
 
 Task<http::Response> create_topic(Context& context, http::Request request) {
   const Call& call = call_of(request);
-  const bool contract_3 = uses_contract_3(context, request);
-  const Entrance& entrance = contract_3 ? kContract3 : kContract2;
-  auto body = read_create(std::move(request.body), entrance);
+  auto body = read_create(std::move(request.body));
   if (!body) co_return fail(context.env.log, "create topic", body.error());
   call.target = body.value().name;
   if (auto denied = check_create(call.caller, body.value().name)) co_return std::move(*denied);
@@ -206,41 +175,33 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
     auto denied = check_manage(call.caller, *context.broker.view(), body.value().parent);
     if (denied) co_return std::move(*denied);
   }
-  // In the first seconds of a cluster, the topic would otherwise get no backoff, and free nothing.
-  if (context.options.job_defaults && context.broker.view()->feature_level < kFreeingFeatureLevel)
-    (void)co_await refuse_below_level(context, kFreeingFeatureLevel);
   const bool replica = body.value().replica;
   const bool names_keep_acked = body.value().settings.keep_acked.has_value();
   const Inherited inherited{replica && !body.value().settings.retention_ms,
                             replica && !body.value().settings.local_retention_ms,
                             replica && !names_keep_acked};
-  add_default_backoff(context.options, *context.broker.view(), body.value().settings.retries);
-  auto spec = resolve_create(std::move(body.value()), context.options, entrance);
+  add_default_backoff(body.value().settings.retries);
+  auto spec = resolve_create(std::move(body.value()), context.options, kHttpApi);
   if (!spec) co_return fail(context.env.log, "create topic", spec.error());
   metastore::TopicSpec& settings = spec.value().topic;
+  settings.check_letter_case = true;
   settings.owner = security::name_of(call.caller);
   if (auto refusal = co_await prepare_first_schema(context, request, settings)) {
     co_return std::move(*refusal);
   }
-  if (auto refusal = co_await refuse_retries(context, call, settings.name, settings.retries)) {
+  if (auto refusal = refuse_retries(context, call, settings.name, settings.retries)) {
     co_return std::move(*refusal);
   }
-  if (const std::uint64_t level = level_without_retries(settings); level > kBaseFeatureLevel) {
-    auto refusal = co_await refuse_below_level(context, level);
-    if (refusal) co_return std::move(*refusal);
-  }
-  if (auto refusal = co_await refuse_new_topic(context, call, settings, contract_3)) {
-    co_return std::move(*refusal);
-  }
+  if (const auto allowed = check_new_topic(*context.broker.view(), settings.name); !allowed)
+    co_return fail(context.env.log, "create topic", allowed.error());
   if (inherited.retention || inherited.local_retention || inherited.keep_acked) {
     if (auto current = co_await context.broker.catch_up(); !current) {
       co_return fail_write(context, call, "create topic", current.error());
     }
     const auto parent = context.broker.view()->topics.get(spec.value().link.parent);
-    if (parent != nullptr) inherited.copy(*context.broker.view(), parent->topic, settings);
+    if (parent != nullptr) inherited.copy(parent->topic, settings);
   }
-  if (!replica && !names_keep_acked)
-    settings.keep_acked = default_keep_acked(context.options, *context.broker.view(), settings);
+  if (!replica && !names_keep_acked) settings.keep_acked = keep_acked_of_new_topic(settings);
   if (!spec.value().link.parent.empty()) {
     co_return co_await create_child(context, call, std::move(spec.value()),
                                     names_keep_acked || replica);
@@ -263,9 +224,8 @@ Task<http::Response> list_topics(Context& context, http::Request request) {
     next = rows.back()->topic.name;
   }
   const security::Caller& caller = call_of(request).caller;
-  std::erase_if(rows, [&](const metastore::TopicRowPtr& row) {
-    return !may_read(context.options, caller, row->topic);
-  });
+  std::erase_if(rows,
+                [&](const metastore::TopicRowPtr& row) { return !may_read(caller, row->topic); });
   co_return http::json_response(200, topic_list_body(rows, next));
 }
 
@@ -278,7 +238,7 @@ Task<http::Response> get_topic(Context& context, http::Request request) {
   const metastore::ViewPtr view = context.broker.view();
   const metastore::TopicRowPtr row = view->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
-  if (auto denied = check_read(context.options, call_of(request).caller, row->topic)) {
+  if (auto denied = check_read(call_of(request).caller, row->topic)) {
     co_return std::move(*denied);
   }
   std::optional<PartitionId> partition;
@@ -289,16 +249,14 @@ Task<http::Response> get_topic(Context& context, http::Request request) {
   }
   // Both queries may have to wait for the same node, so they run at the same time.
   ConcurrentTasks queries(context.env);
-  const auto stats = queries.add(uses_contract_3(context, request)
-                                     ? context.broker.partial_partition_stats(name, partition)
-                                     : context.broker.partition_stats(name, partition));
+  const auto stats = queries.add(context.broker.partial_partition_stats(name, partition));
   auto lags = std::make_shared<std::optional<std::vector<ChildLag>>>(std::in_place);
   if (row->topic.replica || !metastore::replicas_of(*view, *row).empty()) {
     lags =
         queries.add(lag_of_children(context, view, row->topic.replica ? row->topic.parent : name));
   }
   co_await queries.run();
-  if (!stats->value()) co_return stats_failed(context, stats->value().error());
+  if (!stats->value()) co_return fail(context.env.log, "get topic", stats->value().error());
   co_return http::json_response(200,
                                 topic_body(*view, *row, stats->value().value(), lags->value()));
 }
@@ -306,11 +264,10 @@ Task<http::Response> get_topic(Context& context, http::Request request) {
 Task<http::Response> change_topic(Context& context, http::Request request) {
   const Call& call = call_of(request);
   const std::string name(request.match.param("topic"));
-  const Entrance& entrance = uses_contract_3(context, request) ? kContract3 : kContract2;
   const Result<bool> dry_run = parse_switch(http::Query(request.query()), "dry_run");
   if (!dry_run) co_return fail(context.env.log, "alter topic", dry_run.error());
   if (dry_run.value()) call.target = cat(name, " (dry run)");
-  auto parsed = parse_change(std::move(request.body), context.options, entrance);
+  auto parsed = parse_change(std::move(request.body), context.options);
   if (!parsed) co_return fail(context.env.log, "alter topic", parsed.error());
   TopicChange change = std::move(parsed.value());
   if (change.settings.owner && !security::is_admin(call.caller))
@@ -352,17 +309,11 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
     co_return http::error_response(
         400, cat("min_in_sync must not exceed replication_factor, which is ", factor));
   }
-  metastore::UpdateTopic update = metastore::update_command(*before, old->topic, change.settings);
-  update.ordering = {};  // at no level can it be turned on
-  if (const std::uint64_t level = level_without_retries(update); level > kBaseFeatureLevel) {
-    auto refusal = co_await refuse_below_level(context, level);
-    if (refusal) co_return std::move(*refusal);
-  }
   if (change.growth.partitions > old->topic.partitions) {
     const Result<void> allowed = metastore::check_a_member_stays(*before);
     if (!allowed) co_return fail(context.env.log, "alter topic", allowed.error());
   }
-  if (auto refusal = co_await refuse_retries(context, call, name, change.settings.retries)) {
+  if (auto refusal = refuse_retries(context, call, name, change.settings.retries)) {
     co_return std::move(*refusal);
   }
   if (schema) {

@@ -38,14 +38,8 @@ TEST(CreateUser, AnswersTheUserAndNeverAnythingOfThePassword) {
   EXPECT_TRUE(f.row("new")->password_hash.starts_with("$2b$10$"));
 }
 
-struct UsersWithKeys : Users {
-  UsersWithKeys() {
-    broker.apply(metastore::RaiseFeatureLevel{kSqsFeatureLevel, broker.view()->versions.members});
-  }
-};
-
 TEST(AccessKeyRoutes, ShowTheSecretOnce_AndNeverItsSeed) {
-  UsersWithKeys f;
+  Users f;
   f.as("svc");
   const auto made = f.post("/v1/users/svc/keys");
   ASSERT_EQ(made.status, 201) << made.body;
@@ -65,7 +59,7 @@ TEST(AccessKeyRoutes, ShowTheSecretOnce_AndNeverItsSeed) {
 
 TEST(AccessKeyRoutes, OnlyRoot_ChangesTheKeysOfRoot) {
   EXPECT_EQ(Users().post("/v1/users/admin/keys").status, 409);
-  UsersWithKeys f;
+  Users f;
   ASSERT_EQ(f.post("/v1/users/admin/keys").status, 201);
   f.as("deputy");
   EXPECT_EQ(f.post("/v1/users/admin/keys").status, 403);

@@ -61,7 +61,7 @@ Result<metastore::TopicRowPtr> known_queue(const Call& call, std::string_view na
   metastore::TopicRowPtr row = call.context.broker.view()->topics.get(name);
   if (row == nullptr) return no_such_queue();
   const security::Caller& caller = call.caller();
-  if (access == Access::read && !api::may_read(call.context.options, caller, row->topic)) {
+  if (access == Access::read && !api::may_read(caller, row->topic)) {
     return Error(Errc::forbidden,
                  cat("User ", security::name_of(caller), " has no grant on ", name, '.'));
   }

@@ -3,7 +3,6 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/topic_rules.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/topics/settings.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "internal/frontend/sqs/actions/actions.h"
@@ -44,7 +43,7 @@ Reply list_reply(const Call& call, std::string_view member,
   view->topics.for_each([&](const metastore::TopicRowPtr& row) {
     const Topic& topic = row->topic;
     if (names.size() > most || topic.name <= as_chars(*after) || !selects(topic)) return;
-    if (api::may_read(call.context.options, call.caller(), topic)) names.push_back(topic.name);
+    if (api::may_read(call.caller(), topic)) names.push_back(topic.name);
   });
   json::Writer w;
   w.begin_object();
@@ -65,7 +64,7 @@ Result<void> check_dead_letter_queue(const Call& call, std::string_view source, 
   NARAD_TRY(require_grant(call, GrantAction::produce, name));
   NARAD_TRY(security::check_link_reveals_nothing(*call.context.broker.view(), call.caller(), source,
                                                  name));
-  retries.dead_letter_user = security::link_maker(call.caller(), *call.context.broker.view());
+  retries.dead_letter_user = security::name_of(call.caller());
   const metastore::TopicRowPtr target = call.context.broker.view()->topics.get(name);
   if (target == nullptr) {
     return invalid_parameter("RedrivePolicy", name, "Dead letter target does not exist");
@@ -97,10 +96,9 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
                                 api::kSqsEndpoint));
   metastore::TopicSpec spec = std::move(resolved.topic);
   spec.owner = security::name_of(call.caller());
-  spec.check_letter_case = options.contract_3;
-  spec.keep_acked = api::default_keep_acked(options, *call.context.broker.view(), spec);
-  spec.fair = !spec.ordering.ordered &&
-              call.context.broker.view()->feature_level >= kFairTopicsFeatureLevel;
+  spec.check_letter_case = true;
+  spec.keep_acked = api::keep_acked_of_new_topic(spec);
+  spec.fair = !spec.ordering.ordered;
   raise_delivery_limits(spec);
   if (link.max_deliveries > 0u) spec.retries = std::move(link);
   NARAD_TRY(const TextMap tags, call.parameters.text_map("tags"));
@@ -273,8 +271,7 @@ Task<Reply> purge_queue(Call& call) {
                     cat("A purge of ", call.topic().name, " is still in progress."));
   }
   const PurgeMark mark(call);
-  const messages::PurgeRequest request{.forgets_ids = call.context.broker.view()->feature_level >=
-                                                      kWindowMarksFeatureLevel};
+  const messages::PurgeRequest request{.forgets_ids = true};
   NARAD_CO_TRY(co_await call.context.options.queues->purge(call.queue, request));
   call.shared.counts.note_purge(call.topic().incarnation);
   co_return empty_reply();

@@ -1,5 +1,4 @@
 // SendMessage and SendMessageBatch. They succeed exactly when a native produce would respond 202.
-#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/messages/destination.h"
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/message_format.h"
@@ -47,12 +46,6 @@ Result<void> prepare_message(Call& call, const api::Destination& to, SentMessage
             " bytes."));
   }
   api::BatchRecord& record = message.record;
-  if (record.has_large_headers() &&
-      call.context.broker.view()->feature_level < kLargeHeadersFeatureLevel) {
-    return bad_input(cat("Message attributes may have ", kHeadersBytesMax,
-                         " bytes in all until the cluster has feature level ",
-                         kLargeHeadersFeatureLevel, ". Finish its upgrade."));
-  }
   if (!to.ordering().deduplicates() && !record.deduplication_id.empty()) {
     return invalid_parameter("MessageDeduplicationId", record.deduplication_id,
                              "It is only for FIFO queues");
