@@ -1,13 +1,15 @@
 // Checks that no route, command, flag, setting or metric recorded in testdata/compat/interface.txt
-// disappears.
+// disappears, unless that file retires it.
 #include <gtest/gtest.h>
 
 #include <fstream>
+#include <map>
 #include <set>
 
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/spec.h"
 #include "internal/core/config/config.h"
+#include "internal/core/config/retired_settings.h"
 #include "internal/core/metrics/narad_metrics.h"
 #include "internal/frontend/api/routes.h"
 #include "pkg/base/text.h"
@@ -32,9 +34,11 @@ void add_command(const std::string& parent, const CommandSpec& command, Lines& l
   if (!command.alias.empty()) lines.insert(cat("command ", parent, command.alias));
   if (command.connects) lines.insert(cat("flag ", path, " <connection>"));
   add_flags(path, command.flags, lines);
+  add_flags(path, command.retired_flags, lines);
   for (const CommandSpec& child : command.children) add_command(path + " ", child, lines);
 }
 
+// Includes the retired flags and settings that are still accepted.
 Lines offered() {
   Lines lines;
   for (const api::RouteSpec& route : api::route_table({}))
@@ -45,6 +49,10 @@ Lines offered() {
     if (!setting.path.empty()) lines.insert("setting " + setting.path);
     if (!setting.env.empty()) lines.insert("variable " + setting.env);
   }
+  for (const RetiredSetting& setting : retired_settings()) {
+    lines.insert(cat("setting ", setting.path));
+    if (!setting.env.empty()) lines.insert(cat("variable ", setting.env));
+  }
   for (const metrics::Family& family : metrics::narad_families()) {
     std::string line = cat("metric ", family.name);
     for (const std::string_view label : family.labels) line += cat(" ", label);
@@ -53,13 +61,25 @@ Lines offered() {
   return lines;
 }
 
-Lines recorded() {
-  Lines lines;
+struct InterfaceRecord {
+  Lines entries;
+  std::map<std::string, std::string> retired;  // with the upgrade step of each
+};
+
+InterfaceRecord recorded() {
+  constexpr std::string_view kRetired = "retired ", kArrow = " => ";
+  InterfaceRecord record;
   std::ifstream in(kRecord);
   for (std::string line; std::getline(in, line);) {
-    if (!line.empty() && line[0] != '#') lines.insert(line);
+    if (line.starts_with(kRetired)) {
+      const std::size_t arrow = line.find(kArrow);
+      record.retired[line.substr(0, arrow).substr(kRetired.size())] =
+          arrow == line.npos ? "" : line.substr(arrow + kArrow.size());
+    } else if (!line.empty() && line[0] != '#') {
+      record.entries.insert(line);
+    }
   }
-  return lines;
+  return record;
 }
 
 std::string only_in(const Lines& these, const Lines& others) {
@@ -70,14 +90,25 @@ std::string only_in(const Lines& these, const Lines& others) {
   return text;
 }
 
-TEST(PublicInterface, EverythingRecorded_IsStillOffered) {
-  ASSERT_FALSE(recorded().empty());
-  const std::string gone = only_in(recorded(), offered());
-  EXPECT_TRUE(gone.empty()) << "programs rely on these, so they must come back:\n" << gone;
+TEST(PublicInterface, EverythingRecorded_IsStillOfferedOrRetired) {
+  InterfaceRecord record = recorded();
+  ASSERT_FALSE(record.entries.empty());
+  for (const auto& [entry, step] : record.retired) record.entries.erase(entry);
+  const std::string gone = only_in(record.entries, offered());
+  EXPECT_TRUE(gone.empty()) << "programs rely on these, so restore or retire them:\n" << gone;
+}
+
+TEST(PublicInterface, EverythingRetired_WasRecordedAndHasAnUpgradeStep) {
+  const InterfaceRecord record = recorded();
+  for (const auto& [entry, step] : record.retired) {
+    // released_openapi_test.cpp checks the parts of the OpenAPI document.
+    EXPECT_TRUE(record.entries.contains(entry) || entry.starts_with("openapi ")) << entry;
+    EXPECT_NE(step, "") << entry;
+  }
 }
 
 TEST(PublicInterface, EverythingOffered_IsRecorded) {
-  const std::string added = only_in(offered(), recorded());
+  const std::string added = only_in(offered(), recorded().entries);
   EXPECT_TRUE(added.empty()) << "add these lines to " << kRecord << ":\n" << added;
 }
 
