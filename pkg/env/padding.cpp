@@ -18,7 +18,7 @@ bool PaddingBudget::take(std::uint64_t bytes) {
 }
 
 std::uint64_t PaddingBudget::quiet_size(std::uint64_t bytes) const {
-  if (!pads_quiet_files_) return bytes;
+  if (rules_.total_bytes == 0) return bytes;
   return (bytes + kPaddingBlockBytes - 1) / kPaddingBlockBytes * kPaddingBlockBytes;
 }
 
@@ -36,7 +36,7 @@ bool Padding::is_busy_after(Write write) {
 }
 
 void Padding::follow(File& file, Write write, std::uint64_t file_bytes_max) {
-  if (!budget_ || !budget_->enabled_) return;
+  if (!budget_) return;
   const bool busy = is_busy_after(write);
   const std::uint64_t from = write.at + write.bytes;
   if (from < end_) return;

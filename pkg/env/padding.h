@@ -31,10 +31,6 @@ class PaddingBudget {
   // `clock` must outlive this object.
   PaddingBudget(const Clock& clock, PaddingRules rules) : clock_(clock), rules_(rules) {}
 
-  // No file is padded before this call.
-  void enable() { enabled_ = true; }
-  // Nor is a quiet one before this call.
-  void enable_for_quiet_files() { pads_quiet_files_ = rules_.total_bytes > 0; }
   // Returns the size to which a quiet file with that much content is padded.
   std::uint64_t quiet_size(std::uint64_t bytes) const;
   std::uint64_t used() const { return used_; }
@@ -45,8 +41,6 @@ class PaddingBudget {
 
   const Clock& clock_;
   const PaddingRules rules_;
-  std::atomic<bool> enabled_ = false;
-  std::atomic<bool> pads_quiet_files_ = false;
   std::atomic<std::uint64_t> used_ = 0;
 };
 

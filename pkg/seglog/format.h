@@ -2,7 +2,7 @@
 // Constants of the on-disk layout of a partition log (see docs/internals/partition-log.md). All
 // integers are little-endian; every checksum is XXH3-64 seeded with the log id.
 //
-// A segment is a sequence of frames. From feature level 13 on, zeros may follow the last frame of a
+// A segment is a sequence of frames. Zeros may follow the last frame of a
 // log that has not been closed cleanly. Frame header, 64 bytes:
 //    0  u32 magic "NRDF"        4  u8  version      5  u8 codec        6  u16 flags
 //    8  u64 base offset        16  u32 records     20  u32 stored payload bytes

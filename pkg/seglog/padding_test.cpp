@@ -30,8 +30,6 @@ class PaddedLog : public ::testing::Test {
   void open() {
     log.reset();
     if (!budget) budget = std::make_shared<PaddingBudget>(clock, rules);
-    if (enabled) budget->enable();
-    if (pads_quiet_files) budget->enable_for_quiet_files();
     SegmentedLog::OpenOptions how = testing::options(knobs);
     how.clock = &clock;
     how.padding = budget;
@@ -55,7 +53,7 @@ class PaddedLog : public ::testing::Test {
   void begin_padded() {
     open();
     append(10);
-    ASSERT_GT(zeros(), 0U);
+    ASSERT_GT(zero_blocks(), 0U);
   }
   void crash() {
     log.reset();
@@ -63,6 +61,8 @@ class PaddedLog : public ::testing::Test {
   }
   std::string active_path() const { return testing::file_path(log->view()->active.base); }
   std::uint64_t zeros() const { return fs->seen_size(active_path()) - log->view()->active.bytes; }
+  // Without the zeros that fill the last block of a quiet log.
+  std::uint64_t zero_blocks() const { return zeros() / kPaddingBlockBytes; }
   UnixMillis first_segments_time() const { return fs->stat(first).value().mtime; }
   void overwrite(std::uint64_t at, ByteView bytes) {
     const auto file = fs->open(first, OpenMode::read_write).value();
@@ -74,8 +74,6 @@ class PaddedLog : public ::testing::Test {
   SteppedClock clock;
   PaddingRules rules;
   Knobs knobs;
-  bool enabled = true;
-  bool pads_quiet_files = false;
   bool replicated = false;
   std::int64_t commit_clock_error_ms = 0;
   std::shared_ptr<PaddingBudget> budget;
@@ -87,7 +85,7 @@ class PaddedLog : public ::testing::Test {
 TEST_F(PaddedLog, EighthSmallWriteInAMinute_AddsZerosWhichDoubleUpToTheirLimit) {
   open();
   append(7);
-  EXPECT_EQ(zeros(), 0U);
+  EXPECT_EQ(zero_blocks(), 0U);
   std::vector<std::uint64_t> steps;
   while (steps.size() < 6) {
     const std::uint64_t size = fs->seen_size(first);
@@ -98,16 +96,15 @@ TEST_F(PaddedLog, EighthSmallWriteInAMinute_AddsZerosWhichDoubleUpToTheirLimit) 
   testing::expect_content(*fs, *log, records);
 }
 
-TEST_F(PaddedLog, RareOrLargeWrites_AreNotPadded) {
+TEST_F(PaddedLog, RareOrLargeWrites_GetNoBlocksOfZeros) {
   open();
   append(20, 10s);
-  EXPECT_EQ(zeros(), 0U);
+  EXPECT_EQ(zero_blocks(), 0U);
   for (int i = 0; i < 20; ++i) ASSERT_TRUE(try_append(33U << 10U));
-  EXPECT_EQ(zeros(), 0U);
+  EXPECT_EQ(zero_blocks(), 0U);
 }
 
 TEST_F(PaddedLog, QuietLog_IsPaddedToItsBlockUntilItIsClosed) {
-  pads_quiet_files = true;
   open();
   append(1);
   EXPECT_EQ(fs->seen_size(first), kPaddingBlockBytes);
@@ -123,7 +120,6 @@ TEST_F(PaddedLog, QuietLog_IsPaddedToItsBlockUntilItIsClosed) {
 }
 
 TEST_F(PaddedLog, PowerCutInAQuietLog_TheSegmentIsNoOlderThanItsLastWrite) {
-  pads_quiet_files = true;
   std::uint64_t seed = 0;
   for (const Nanos length : {30s, 59s, 61s, 100s, 200s, 400s}) {
     use_disk(testing::new_disk(++seed));
@@ -143,7 +139,7 @@ TEST_F(PaddedLog, PowerCutInAQuietLog_TheSegmentIsNoOlderThanItsLastWrite) {
 }
 
 TEST_F(PaddedLog, CrashesWithOnlyMarkersBetweenThem_MakeTheSegmentYoungerOnce) {
-  pads_quiet_files = replicated = true;
+  replicated = true;
   open();
   append(1);
   const UnixMillis written = clock.wall_millis();
@@ -164,13 +160,12 @@ TEST_F(PaddedLog, Overwrites_DoNotWaitForTheJournal) {
   EXPECT_EQ(fs->take_latency(), 0ms);
 }
 
-TEST_F(PaddedLog, BudgetIsNotEnabledOrUsedUp_NothingIsPadded) {
-  enabled = false;
+TEST_F(PaddedLog, BudgetIsZeroOrUsedUp_NothingIsPadded) {
+  rules.total_bytes = 0;
   open();
   append(10);
   EXPECT_EQ(zeros(), 0U);
 
-  enabled = true;
   rules.total_bytes = 40U << 10U;
   budget = nullptr;
   begin_padded();
@@ -308,7 +303,6 @@ TEST_F(PaddedLog, PowerCutAfterOverwrites_TheSegmentIsNoOlderThanItsLastWrite) {
 TEST_F(PaddedLog, PowerCutAtAnyCall_KeepsEveryCommitAndSealsNoZeros) {
   rules = {.busy_writes = 2, .step_bytes_min = 300, .step_bytes_max = 1200};
   knobs = testing::small();
-  pads_quiet_files = true;
   bool was_cut = true;
   for (std::uint64_t call = 1; was_cut; ++call) {
     use_disk(testing::new_disk(call));

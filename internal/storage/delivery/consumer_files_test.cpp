@@ -74,7 +74,6 @@ TEST(ConsumerFiles, PaddedJournal_GrowsByBlocksAndIsNotTorn) {
     Nanos wall() const noexcept override { return {}; }
   } const clock;
   const auto budget = std::make_shared<PaddingBudget>(clock, PaddingRules());
-  budget->enable_for_quiet_files();
   auto fs = disk();
   auto opened = open(*fs);
   opened.files->pad_with(budget);

@@ -52,7 +52,6 @@ inline constexpr const char* kSnapshotFileName = "consumer.offset";
 inline constexpr const char* kJournalFileName = "consumer.acks";
 // Neither file grows beyond it; a larger one is not read, and counts as damaged.
 inline constexpr std::uint64_t kConsumerFileBytesMax = 256 * 1024 * 1024;
-// Written from feature level 5 on.
 inline constexpr const char* kHistoryFileName = "consumer.deliveries";
 inline constexpr std::uint64_t kHistoryFileBytesMax = 14 * 1024 * 1024;
 

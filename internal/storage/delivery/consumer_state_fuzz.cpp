@@ -7,6 +7,7 @@
 
 #include "internal/storage/delivery/consumer_state.h"
 #include "internal/storage/delivery/journal/lease_format.h"
+#include "internal/storage/delivery/state_frames.h"
 #include "pkg/base/checksum.h"
 
 using namespace narad;
@@ -141,9 +142,11 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
 
   // Leases, and those whose second entry has this content.
   try_leases(input);
-  for (const bool extended : {false, true}) {  // which selects the version
-    Bytes leases =
-        encode_leases(id.identity, {1, id.sequence - 1}, {.positions = {}, .extended = extended});
+  for (const std::uint32_t version : {1U, 2U}) {
+    Bytes leases;
+    put_header(leases, kLeasesMagic, {id.identity, 1}, version);
+    const Bytes first = LeaseEntry().take({id.identity, id.sequence - 1});
+    leases.insert(leases.end(), first.begin(), first.end());
     leases.insert(leases.end(), entry.begin(), entry.end());
     try_leases(leases);
   }

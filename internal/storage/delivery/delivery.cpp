@@ -313,7 +313,7 @@ Task<Result<bool>> Delivery::read_keys(Offset end, KeyReader reader, Deadline de
 }
 
 std::uint64_t Delivery::behind_keys() {
-  if (!state_->config.ordered || !state_->stored_leases->is_extended()) return 0;
+  if (!state_->config.ordered) return 0;
   state_->table.expire(state_->now());
   state_->follow_changes();
   return state_->selector->behind_keys();

@@ -65,18 +65,10 @@ struct DeliveryConfig {
   std::shared_ptr<Waiters> topic_waiters;
   std::shared_ptr<ReadAheadBudget> read_ahead;  // null disables read-ahead
   Nanos journal_tick = kJournalTick;            // from an ack to the start of its write
-  // Returns whether `consumer.deliveries` may be created. Empty: it may not.
-  std::function<bool()> may_store_history;
-  // Returns the most that a history may hold. Empty: it is a basic one.
-  std::function<HistoryScope()> history_scope;
   // Called when records have become exhausted. Must not call the Delivery. May be empty.
   std::function<void()> on_exhausted;
   bool ordered = false;
   bool replicated = false;  // see LeaseJournal::Options
-  // Returns whether the formats of feature level 13 may be written. Empty: they may not.
-  std::function<bool()> stores_all_leases;
-  // Whether the history may say when waits have ended (feature level 14). Unset means no.
-  std::function<bool()> stores_ages;
   // Returns false while the node is starting or stopping, and takes no settlements. Empty: never.
   std::function<bool()> is_in_service;
   Event* service_began = nullptr;  // notified when that may have become true; required with it
@@ -229,7 +221,7 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   // Reads the keys of an ordered partition's records below `end`, as far as its limits allow.
   // hold() and behind_keys() know only those. Returns false if the deadline has passed first.
   Task<Result<bool>> read_keys(Offset end, KeyReader reader, Deadline deadline);
-  // Returns how many ready records wait for their keys. It is 0 below feature level 13.
+  // Returns how many ready records wait for their keys.
   std::uint64_t behind_keys();
   // Settles every record below `end` in memory, and returns how many were not settled. Fails with
   // unavailable when closing.
@@ -249,7 +241,7 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   Task<Result<PeekPage>> search(IdSearch search, Turns& turns);
   // Call for records that were just committed, so that search() need not read them.
   void note_committed(OffsetRun records, const IdSummary& ids);
-  // Applies the change in memory and to an extended journal, and returns how many of the records
+  // Applies the change in memory and to the journal, and returns how many of the records
   // were not settled. REQUIRES: the caller has checked their ids. Errors: conflict (a record to
   // reschedule is leased or exhausted) and unavailable.
   Result<std::uint64_t> change(const MessageChange& change);
@@ -315,8 +307,7 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   void skip_unreadable(const std::vector<OffsetRun>& runs);
   // Returns the first offset from `at` on that is not settled.
   Offset next_unsettled(Offset at) const;
-  // Holds at most what the feature level allows, whatever the `scope`.
-  DeliveryHistory history(HistoryScope scope) const;
+  DeliveryHistory history(HistoryScope scope = HistoryScope::full) const;
   DeliveryStats stats();
   StateChanges changes() const;
   // Notified when changes() grows.

@@ -113,7 +113,6 @@ Result<std::uint64_t> Delivery::change(const MessageChange& change) {
   ++me.changes_made;
   std::uint64_t changed = 0;
   std::optional<Error> refusal;
-  const bool journals = me.stored_leases->is_extended();
   me.table.expire(now);
   me.offer();
   for (const Offset offset : change.offsets) {
@@ -126,14 +125,14 @@ Result<std::uint64_t> Delivery::change(const MessageChange& change) {
       ++changed;
     } else if (me.table.discard(now, offset)) {
       ++changed;
-      if (!change.carried) ++me.counters.discarded_total;
+      ++me.counters.discarded_total;
       me.acks.add({offset, offset.next()}, 1);
       me.reasons.erase({offset, offset.next()});
     }
-    if (journals) me.stored_leases->note_changed(offset);
+    me.stored_leases->note_changed(offset);
   }
   // The history is written and copied as a whole, which would cost more the more records wait.
-  if (journals) me.history_version = me.table.history_version();
+  me.history_version = me.table.history_version();
   me.offer_and_arm();
   if (refusal) return *refusal;
   return changed;

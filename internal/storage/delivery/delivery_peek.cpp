@@ -73,16 +73,12 @@ Task<void> read_inherited_due_times(DeliveryState& me, Deadline deadline) {
 
 void DeliveryState::complete(PeekedRecord& found, StoredRecord record) {
   found.record = std::move(record);
-  if (stored_leases->is_extended()) {
-    found.reason = reason_of(found.record.offset);
-  } else {
-    found.holder = nullptr;  // an older node could not read it
-  }
+  found.reason = reason_of(found.record.offset);
   const std::optional<Nanos> due = wait_of(found.record);
   if (found.state != MessageState::ready) return;
   if (!due) {
     follow_changes();
-    found.behind_key = selector->is_behind_key(found.record) && stored_leases->is_extended();
+    found.behind_key = selector->is_behind_key(found.record);
     return;
   }
   found.state = MessageState::delayed;

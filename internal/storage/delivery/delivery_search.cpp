@@ -32,7 +32,7 @@ class FilteredPage {
       if (found.state != range_.state.value_or(found.state)) continue;
       if (range_.counts) {
         page.counts.count(found.record, is_free && found.state == MessageState::ready,
-                          range_.grouping);
+                          Grouping::values);
       } else {
         bytes_ += found.record.bytes();
         page.records.push_back(std::move(found));

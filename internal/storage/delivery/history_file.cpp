@@ -20,7 +20,7 @@ void count_waits_from(LoadedHistory& loaded, UnixMillis now) {
       const bool was_first_delay = !count.rescheduled && count.deliveries == 0;
       (was_first_delay ? loaded.undelayed_ms_ago : loaded.ended_ms_ago)
           .emplace_back(count.offset, ago_ms);
-      // Below feature level 14, no count may get one.
+      // A file before version 5 has none.
       if (count.ready_ms != 0) count.ready_ms = ago_ms;
     }
     count.wait_ms = wait_ms_at(count.wait_ms, loaded.written_at, now);

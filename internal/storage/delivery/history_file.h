@@ -19,8 +19,8 @@ struct LoadedHistory {
   bool file_exists = false;
   std::string problem;  // why the file must be rewritten; empty if it need not be
   UnixMillis written_at{0};
-  // The records whose backoffs or new due times are over, with the time since then. Below feature
-  // level 14, a wait that was over when the file was written counts as having ended then.
+  // The records whose backoffs or new due times are over, with the time since then. Before
+  // version 5, a wait that was over when the file was written counts as having ended then.
   std::vector<std::pair<Offset, std::uint64_t>> ended_ms_ago = {};
   // The same for the delays in the attributes of records. A later entry of either list overrides an
   // earlier one.

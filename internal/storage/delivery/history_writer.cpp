@@ -37,13 +37,11 @@ DeliveryHistory HistoryWriter::current(HistoryScope scope) {
   const ClockSteps::Reading at = now();
   steps_.follow(at, false);
   table_.expire(at.mono);
-  DeliveryHistory history =
-      table_.history(at.mono, config_.history_scope ? std::min(scope, config_.history_scope())
-                                                    : HistoryScope::basic);
-  if (scope == HistoryScope::full && config_.stores_all_leases && config_.stores_all_leases())
+  DeliveryHistory history = table_.history(at.mono, scope);
+  if (scope == HistoryScope::full) {
     table_.add_uncounted(history.counts);
-  if (scope == HistoryScope::full && config_.stores_ages && config_.stores_ages())
     table_.date_ended_waits(at.mono, history.counts);
+  }
   return history;
 }
 
@@ -63,8 +61,6 @@ void HistoryWriter::remember(DeliveryHistory stored) {
 }
 
 Task<Result<void>> HistoryWriter::write(bool) {
-  const auto& may_store = config_.may_store_history;
-  if (!file_exists_ && !(may_store && may_store())) co_return ok();
   DeliveryHistory history = current();
   if (history == stored_) co_return ok();
   // The new file forgets the due time of a settled message, so the settlement is stored first.

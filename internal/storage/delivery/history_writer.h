@@ -16,7 +16,6 @@ class HistoryWriter final : public WriteBehind {
   HistoryWriter(Env& env, const DeliveryConfig& config, LeaseTable& table, AckWriter& acks,
                 const LoadedHistory& loaded, ClockSteps::Reading read);
 
-  // Returns the table's history, with at most what the feature level allows.
   DeliveryHistory current(HistoryScope scope = HistoryScope::full);
   // Writes the file again, because it was found damaged.
   void rewrite();

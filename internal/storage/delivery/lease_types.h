@@ -55,8 +55,8 @@ struct DeliveryCount {
   std::uint32_t deliveries = 1;
   std::uint64_t wait_ms = 0;    // the rest of its delay
   bool rescheduled = false;     // the due time in its attributes no longer applies
-  std::uint32_t uncounted = 0;  // receives that did not count as deliveries; level 13
-  std::uint64_t ready_ms = 0;   // the time since its last wait ended, if it had one; level 14
+  std::uint32_t uncounted = 0;  // receives that did not count as deliveries
+  std::uint64_t ready_ms = 0;   // the time since its last wait ended, if it had one
   friend bool operator==(const DeliveryCount&, const DeliveryCount&) = default;
 };
 
@@ -78,10 +78,9 @@ struct DeliveryHistory {
   std::vector<Rejection> rejections = {};  // ascending
   friend bool operator==(const DeliveryHistory&, const DeliveryHistory&) = default;
 };
-// Below feature level 10 a history is basic: it has fewer counts, none of which is 0, and no
-// rejections. The lowest offsets are kept. Below level 12, its waits are at most kShortDelayMax and
-// no record is rescheduled.
-enum class HistoryScope : std::uint8_t { basic, short_waits, full };
+// A basic history is small enough for each listing of a move. It has only the counts of the lowest
+// offsets, none of which is 0, and no rejections. No record is rescheduled.
+enum class HistoryScope : std::uint8_t { basic, full };
 inline constexpr std::size_t kBasicHistoryCountsMax = 65'536;
 inline constexpr std::size_t kHistoryCountsMax = kWaitingMessagesMax + kBasicHistoryCountsMax;
 inline constexpr std::size_t kHistoryRunsMax = 4096;  // the highest runs are kept

@@ -55,10 +55,8 @@ void LeaseTable::date_ended_waits(Nanos now, std::vector<DeliveryCount>& counts)
 }
 
 DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
-  const bool full = scope != HistoryScope::basic;
-  const std::chrono::milliseconds wait_max = scope == HistoryScope::full ? kMessageDelayMax
-                                             : full                      ? kShortDelayMax
-                                                                         : kRedeliveryDelayMax;
+  const bool full = scope == HistoryScope::full;
+  const std::chrono::milliseconds wait_max = full ? kMessageDelayMax : kRedeliveryDelayMax;
   std::vector<DeliveryCount> leased;  // descending
   for (const auto& [offset, held] : leases_) {
     if (held.deliveries > 1) leased.push_back({offset, held.deliveries - 1, 0});
@@ -79,7 +77,7 @@ DeliveryHistory LeaseTable::history(Nanos now, HistoryScope scope) const {
     out.counts.push_back({offset, entry.deliveries, static_cast<std::uint64_t>(wait_ms)});
   });
   out.counts.insert(out.counts.end(), leased.rbegin(), leased.rend());
-  if (scope == HistoryScope::full) mark_rescheduled(out.counts);
+  if (full) mark_rescheduled(out.counts);
   out.counts.resize(std::min(out.counts.size(), full ? kHistoryCountsMax : kBasicHistoryCountsMax));
   for (const auto& [offset, reason] : rejected_) {
     if (full) out.rejections.push_back({offset, reason});

@@ -188,8 +188,6 @@ TEST(LeaseTable, RescheduledRecords_KeepTheirCountsAndTheirMarksUntilTheyAreSett
   const std::vector<DeliveryCount> counts{
       {Offset(0), 1, 0, true}, {Offset(2), 0, 0, true}, {Offset(3), 0, 31'536'000'000, true}};
   EXPECT_EQ(b.table.history(b.now, HistoryScope::full).counts, counts);
-  EXPECT_EQ(b.table.history(b.now, HistoryScope::short_waits).counts.back(),
-            (DeliveryCount{Offset(3), 0, 604'800'000}));
 
   for (const std::uint64_t at : {2, 3}) EXPECT_TRUE(b.table.discard(b.now, Offset(at)));
   EXPECT_FALSE(b.table.discard(b.now, Offset(2)) || b.table.was_acked(Offset(2)));

@@ -13,9 +13,6 @@ using testing::kDirectory;
 
 class Retries : public DeliveryTest {
  protected:
-  Retries() {
-    config.may_store_history = [] { return true; };
-  }
   void nack(Lease lease, milliseconds delay) {
     EXPECT_EQ(delivery->settle_many({SettleMode::nack, delay}, {lease}, options.visibility).at(0),
               SettleStatus::done);
@@ -169,17 +166,6 @@ TEST_F(Retries, LogLostItsEnd_NewRecordsDoNotInheritCounts) {
   EXPECT_EQ(again.at(1).deliveries, 1u);
 }
 
-TEST_F(Retries, BelowTheFeatureLevel_NoFileIsWritten) {
-  config.may_store_history = [] { return false; };
-  open();
-  log->commit(1);
-  nack(one(), seconds(0));
-  world.advance(2 * kHistoryInterval);
-  EXPECT_EQ(one().deliveries, 2u);
-  ASSERT_TRUE(close());
-  EXPECT_FALSE(world.disk.stat(file));
-}
-
 TEST_F(Retries, EndOfADelay_WakesALongPoll) {
   open();
   log->commit(1);
@@ -211,23 +197,23 @@ TEST_F(Retries, DelayedRecords_AreNeverEarlyEvenIfNoDueTimeWasStored) {
   EXPECT_EQ(one().deliveries, 1u);
 }
 
-TEST_F(Retries, DueTimesAndRejections_AreStoredOnlyFromTheirFeatureLevelOn) {
-  for (const bool full : {false, true}) {
-    config.history_scope = [full] { return full ? HistoryScope::full : HistoryScope::basic; };
-    open();
-    delivery->set_retry_rules({5});
-    if (!full) log->commit(1), commit_delayed(1, std::chrono::days(7));
-    delivery->note_due_time(Offset(1),
-                            *due_time(data.special[1].attributes, data.special[1].commit_time));
-    Settlement reject(SettleMode::reject);
-    reject.reason = "no such account";
-    ASSERT_EQ(delivery->settle_many(reject, {one()}, Nanos(0)).at(0), SettleStatus::done);
-    reopen();
-    delivery->set_retry_rules({5});
-    EXPECT_EQ(delivery->stats().delayed, full ? 1u : 0u);
-    EXPECT_EQ(delivery->stats().exhausted, full ? 1u : 0u);
-    if (!full) ASSERT_TRUE(close());
-  }
+TEST_F(Retries, DueTimesAndRejections_AreStoredButLeftOutOfABasicHistory) {
+  open();
+  delivery->set_retry_rules({5});
+  log->commit(1);
+  commit_delayed(1, std::chrono::days(7));
+  delivery->note_due_time(Offset(1),
+                          *due_time(data.special[1].attributes, data.special[1].commit_time));
+  Settlement reject(SettleMode::reject);
+  reject.reason = "no such account";
+  ASSERT_EQ(delivery->settle_many(reject, {one()}, Nanos(0)).at(0), SettleStatus::done);
+  const DeliveryHistory basic = delivery->history(HistoryScope::basic);
+  EXPECT_EQ(basic.counts.size(), 1u);
+  EXPECT_TRUE(basic.rejections.empty());
+  reopen();
+  delivery->set_retry_rules({5});
+  EXPECT_EQ(delivery->stats().delayed, 1u);
+  EXPECT_EQ(delivery->stats().exhausted, 1u);
   options.exhausted = true;
   EXPECT_EQ(try_consume().value().records.at(0).rejection, "no such account");
 }

@@ -17,8 +17,7 @@ class StoredFiles : public ::testing::Test {
   void put(const char* name, ByteView bytes) {
     ASSERT_TRUE(replace_file(fs, join_path(directory, name), bytes));
   }
-  void put_journal(LeaseState state) {
-    state.extended = true;
+  void put_journal(const LeaseState& state) {
     put(kLeasesFileName, encode_leases(kTopic, {1, 1}, state));
   }
   StoredState read(Offset settled_below = Offset(0)) {

@@ -410,8 +410,7 @@ Task<void> Partition::commit_group() {
 
 bool Partition::is_segment_full(std::size_t more_bytes) const {
   return options_.segment_bytes_max < options_.knobs.segment_bytes &&
-         view_->active.bytes + more_bytes > options_.segment_bytes_max &&
-         options_.has_small_segments && options_.has_small_segments();
+         view_->active.bytes + more_bytes > options_.segment_bytes_max;
 }
 
 Task<Result<void>> Partition::send_and_sync() {

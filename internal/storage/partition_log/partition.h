@@ -130,12 +130,9 @@ struct PartitionOptions {
   DiskTimer timed;  // may be empty
   // Returns whether an active segment with a record from that time takes no more. May be empty.
   std::function<bool(UnixMillis active_since)> segment_is_old;
-  // Whether the feature level allows `segment_bytes_max`. May be empty.
-  std::function<bool()> has_small_segments;
-  // Where it does, segments roll at this size if that is less than the knob's.
+  // Segments roll at this size if that is less than the knob's.
   std::uint64_t segment_bytes_max = UINT64_MAX;
-  ClockGuard* clock = nullptr;           // may be null; must outlive the partition's close()
-  std::function<bool()> times_may_fall;  // by the feature level; required with `clock`
+  ClockGuard* clock = nullptr;  // may be null; must outlive the partition's close()
   bool replicated = false;
   SegmentRepair repair;                   // may be empty
   std::shared_ptr<RemoteRecords> remote;  // null: the log is never tiered

@@ -25,7 +25,6 @@ constexpr Nanos kVerifiedForMin = std::chrono::seconds(10);
 constexpr int kVerifiedForFactor = 20;
 constexpr std::size_t kVerifiedBytesOfRead = 4u << 20;
 
-// The feature level does not tell: a restored cluster may have a lower one than its objects.
 bool may_have_freed_stragglers(const RemoteRange& remote) { return remote.start > Offset(0); }
 
 }  // namespace

@@ -24,8 +24,7 @@ bool Partition::time_must_fall(UnixMillis now) const {
   const auto is_before_last = [this](UnixMillis time) {
     return time.plus(seglog::kClockToleranceMs) < log_stats_.last_commit;
   };
-  return is_before_last(now) && clock_is_trusted() &&
-         is_before_last(options_.clock->latest_time()) && options_.times_may_fall();
+  return is_before_last(now) && clock_is_trusted() && is_before_last(options_.clock->latest_time());
 }
 
 const seglog::SegmentInfo& Partition::segment_with(Offset offset) const {

@@ -27,8 +27,8 @@ using Memory = TrustedClock::Memory;
 std::int64_t millis(Nanos t) { return t.count() / 1'000'000; }
 std::string date(Nanos wall) { return format_rfc3339(UnixMillis(millis(wall))); }
 
-// The file's first line: clock RIGHT SEEN DOUBTED MISDATED_UNTIL MISDATED_BY, in milliseconds. From
-// feature level 13 on, the lines of ClockJumps may follow.
+// The file's first line: clock RIGHT SEEN DOUBTED MISDATED_UNTIL MISDATED_BY, in milliseconds. The
+// lines of ClockJumps may follow.
 std::string to_text(const Memory& m) {
   return cat(kFilePrefix, ' ', millis(m.right), ' ', millis(m.seen), ' ', millis(m.doubted), ' ',
              millis(m.misdated.until), ' ', millis(m.misdated.by), '\n');
@@ -55,15 +55,13 @@ std::optional<Memory> parse(std::string_view text) {
 }  // namespace
 
 ClockWatch::ClockWatch(Env& env, const Clock& machine, const std::string& data_dir,
-                       std::function<bool()> alone, std::function<Answer()> heard,
-                       std::function<bool()> saves_jumps)
+                       std::function<bool()> alone, std::function<Answer()> heard)
     : env_(env),
       machine_(machine),
       path_(join_path(data_dir, datadir::kClockName)),
       confirmation_path_(join_path(data_dir, datadir::kClockConfirmedName)),
       alone_(std::move(alone)),
-      heard_(std::move(heard)),
-      saves_jumps_(std::move(saves_jumps)) {}
+      heard_(std::move(heard)) {}
 
 Task<void> ClockWatch::start(bool has_topics) {
   auto read = co_await blocking(
@@ -148,11 +146,6 @@ ClockSetback ClockWatch::setback() {
   return alone_() ? jumps_.setback() : ClockSetback();
 }
 
-// A file that has jumps proves the feature level, even before the metastore is up to date.
-bool ClockWatch::has_unsaved_jumps() const {
-  return jumps_ != written_jumps_ && (written_jumps_ != ClockJumps() || saves_jumps_());
-}
-
 bool ClockWatch::trusted() {
   check_clocks();
   return trusted_;
@@ -219,7 +212,7 @@ bool ClockWatch::must_remember() {
   // A disk that cannot take the file must not stop the partitions of other disks.
   if (!trouble_.empty() && checked_.steady < write_due_) return false;
   const TrustedClock::Misdated misdated = clock_.memory(checked_).misdated;
-  return has_unsaved_jumps() || misdated.until > written_misdated_.until ||
+  return jumps_ != written_jumps_ || misdated.until > written_misdated_.until ||
          misdated.by > written_misdated_.by + TrustedClock::kNegligible;
 }
 
@@ -231,7 +224,7 @@ Task<void> ClockWatch::remember() {
   // An error that lasts also affects the files that are written before the next call.
   if (memory.misdated.by > Nanos(0) && memory.misdated.until >= checked_.wall)
     memory.misdated.until += 2 * kWriteEvery;
-  const ClockJumps jumps = has_unsaved_jumps() ? jumps_ : written_jumps_;
+  const ClockJumps jumps = jumps_;
   auto job = [&fs = env_.fs, path = path_, text = to_text(memory) + jumps.to_text()] {
     return replace_file(fs, path, as_bytes(text));
   };

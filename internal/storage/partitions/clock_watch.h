@@ -28,11 +28,9 @@ class ClockWatch final : public ClockGuard {
   };
   using Answer = std::optional<LeaderTime>;
   // `alone` returns true if this node is the only member. `heard` returns the latest leader time.
-  // `machine` is the clock that dates files, which the one in `env` may correct. `saves_jumps`
-  // returns true if the feature level lets the file hold ClockJumps.
+  // `machine` is the clock that dates files, which the one in `env` may correct.
   ClockWatch(Env& env, const Clock& machine, const std::string& data_dir,
-             std::function<bool()> alone, std::function<Answer()> heard,
-             std::function<bool()> saves_jumps);
+             std::function<bool()> alone, std::function<Answer()> heard);
 
   // Loads the `clock` file. `has_topics` is true if the disks hold data that could expire.
   Task<void> start(bool has_topics);
@@ -74,7 +72,6 @@ class ClockWatch final : public ClockGuard {
   void check_clocks();
   void follow_jumps(TrustedClock::Reading last, bool alone);
   // Whether the file lacks a change of `jumps_` that it may hold.
-  bool has_unsaved_jumps() const;
   // Ends this node's own doubt if an operator has just created the file that confirms its clock.
   Task<void> take_confirmation();
 
@@ -84,7 +81,6 @@ class ClockWatch final : public ClockGuard {
   const std::string confirmation_path_;
   const std::function<bool()> alone_;
   const std::function<Answer()> heard_;
-  const std::function<bool()> saves_jumps_;
   TrustedClock clock_;
   ClockJumps jumps_, written_jumps_;
   std::optional<Nanos> last_heard_;

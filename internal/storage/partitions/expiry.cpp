@@ -78,7 +78,7 @@ Task<void> Expiry::run(RetentionOptions options) {
 
 Task<void> Expiry::start_in_cluster() {
   const metastore::ViewPtr view = metastore_.view();
-  if (view->feature_level < kFairQueueFeatureLevel || !metastore_.leader().is_self) co_return;
+  if (!metastore_.leader().is_self) co_return;
   bool needed = false;
   view->topics.for_each([&](const auto& row) { needed = needed || row->topic.retention_ms > 0; });
   if (!needed) co_return;
@@ -228,8 +228,7 @@ UnixMillis Expiry::expire_stragglers(OpenPartition& open) {
 
 Task<Result<UnixMillis>> Expiry::visit_stragglers(Place place) {
   if (place.row.owner_node != partitions_.data().identity().node_id ||
-      (place.retention_ms == 0 && place.delivered_ms == 0) ||
-      metastore_.view()->feature_level < kStragglersFeatureLevel)
+      (place.retention_ms == 0 && place.delivered_ms == 0))
     co_return kNeverDue;
   if (const auto open = partitions_.find_open(place.id)) co_return expire_stragglers(*open);
   place.retention_ms = 0;  // no age is needed
@@ -419,7 +418,7 @@ void Expiry::warn_of_grace(const OpenPartition& partition, std::int64_t retentio
   const std::optional<UnixMillis> until = grace_of(partition, retention_ms);
   if (until && named_.insert(partition.id.topic).second) {
     // Operator: They are deleted at `kept_until`. See [Messages past their
-    // retention](operate/upgrade.md#since-0120).
+    // retention](changelog.md#0130).
     NARAD_LOG_WARN(env_.log,
                    "a topic has unacked messages that were past their retention at the upgrade; "
                    "consume them, or raise the retention",

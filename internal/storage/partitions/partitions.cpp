@@ -5,7 +5,6 @@
 
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/core/model/disks/disk_space.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/datadir/new_partition.h"
 #include "internal/storage/deduplication/deduplicator.h"
@@ -145,15 +144,6 @@ Partitions::Partitions(Env& env, PartitionsOptions options, const datadir::DataD
       shield_(env) {}
 
 Partitions::~Partitions() = default;
-
-Task<void> Partitions::enable_padding() {
-  while (metastore_.view()->feature_level < kPaddingFeatureLevel)
-    co_await metastore_.changed().wait();
-  padding_->enable();
-  while (metastore_.view()->feature_level < kQuietPaddingFeatureLevel)
-    co_await metastore_.changed().wait();
-  padding_->enable_for_quiet_files();
-}
 
 std::shared_ptr<Partitions::TopicSlot> Partitions::topic_slot(const std::string& topic) {
   if (const auto at = topics_.find(topic); at != topics_.end()) return at->second;
@@ -467,9 +457,7 @@ Task<Result<void>> Partitions::mark_used(TopicPartition id, Assignment row) {
   command.node = row.owner_node;
   command.disk = row.owner_disk;
   command.log = row.log;
-  if (metastore_.view()->feature_level >= metastore::kMarkUsedVersionFeatureLevel) {
-    command.version = row.changed_at;
-  }
+  command.version = row.changed_at;
   metastore::Command entry = std::move(command);
   NARAD_CO_TRY(metastore::require_done(co_await metastore_.propose(std::move(entry))));
   co_return ok();
@@ -550,12 +538,6 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   options.padding = padding_;
   options.timed = options_.timed;
   options.clock = options_.clock;
-  options.times_may_fall = [this] {
-    return metastore_.view()->feature_level >= kMachineFaultsFeatureLevel;
-  };
-  options.has_small_segments = [this] {
-    return metastore_.view()->feature_level >= kStragglersFeatureLevel;
-  };
   if (options_.segment_is_old)
     options.segment_is_old = std::bind_front(options_.segment_is_old, id);
   options.remote = remote_records(id);
@@ -662,24 +644,8 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
   config.on_acks_stored = [weak = std::weak_ptr(opened.log)](Offset end) {
     if (const auto log = weak.lock()) log->note_stored_acks(end);
   };
-  config.may_store_history = [this] {
-    return metastore_.view()->feature_level >= kClientsFeatureLevel;
-  };
   config.on_exhausted = [this, id] {
     if (on_exhausted_) on_exhausted_(id);
-  };
-  config.history_scope = [this] {
-    using enum delivery::HistoryScope;
-    const std::uint64_t level = metastore_.view()->feature_level;
-    return level >= kOneMessageFeatureLevel ? full
-           : level >= kQueueFeatureLevel    ? short_waits
-                                            : basic;
-  };
-  config.stores_all_leases = [this] {
-    return metastore_.view()->feature_level >= kMachineFaultsFeatureLevel;
-  };
-  config.stores_ages = [this] {
-    return metastore_.view()->feature_level >= kTrueCountsFeatureLevel;
   };
   if (const auto topic = metastore_.view()->topics.get(id.topic)) {
     config.visibility =

@@ -252,8 +252,6 @@ class Partitions {
   Result<CopyGuard> begin_copy(Pin source, const Standing& standing);
   ConfirmedLeases& confirmed_leases() { return *confirmed_leases_; }
   const std::shared_ptr<PaddingBudget>& padding() const { return padding_; }
-  // Waits until the cluster's feature level allows files to be padded, and lets them.
-  Task<void> enable_padding();
   DiskHealth& health() { return health_; }
   const DiskHealth& health() const { return health_; }
   const MemoryBudget& id_memory() const { return *id_memory_; }

@@ -2,7 +2,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/storage/partitions/partitions.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/retention.h"
@@ -61,7 +60,7 @@ Task<Result<seglog::RetentionOutcome>> Partitions::retain(TopicPartition id, Ass
   if (rule.retention_ms > 0 && view->assignment(id.topic, id.partition)->remote.active()) {
     co_return seglog::RetentionOutcome{};
   }
-  rule.records_start = view->feature_level >= kLogStartFeatureLevel;
+  rule.records_start = true;
   rule.replicated = row.replicated();
   if (auto it = open_.find(id); it != open_.end()) {
     auto partition = it->second;  // not pinned: retention does not count as use
@@ -95,7 +94,6 @@ Task<Result<void>> Partitions::remove_below(TopicPartition id, Assignment row, O
 
 // A topic that frees nothing now may do so later.
 Task<bool> Partitions::mark_unreadable(TopicPartition id, std::string directory, Offset offset) {
-  if (metastore_.view()->feature_level < kFreeingFeatureLevel) co_return false;
   auto job = [&fs = env_.fs, directory = std::move(directory), offset] {
     return seglog::mark_unreadable(fs, directory, offset);
   };

@@ -29,7 +29,6 @@ ClusterStore::ClusterStore(Env& env, std::unique_ptr<objstore::Store> store,
       metastore_(metastore),
       registry_(registry),
       read_only_(options.read_only),
-      keeps_segments_in_doubt_(options.keeps_segments_in_doubt),
       lifecycle_{.ignored = options.ignored_rules} {
   if (!store_) return;
   // The series exist from the start, so that their first increase shows in a rate.
@@ -140,8 +139,7 @@ Task<Result<ClusterStore::Examined>> ClusterStore::examine(std::string key, Unix
   };
   note(expiring_, expiry);
   note(doubted_, doubt);
-  const bool doubt_counts =
-      keeps_segments_in_doubt_ && doubt && (!expiry || doubt->at < expiry->at);
+  const bool doubt_counts = doubt && (!expiry || doubt->at < expiry->at);
   co_return Examined{object.bytes, doubt_counts ? doubt : expiry, object.may_be_archived()};
 }
 

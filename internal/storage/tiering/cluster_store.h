@@ -101,7 +101,6 @@ class ClusterStore {
     UnixMillis created{0};
   };
   Notice expiring_, doubted_;
-  const bool keeps_segments_in_doubt_;
   objstore::Lifecycle lifecycle_;
   Nanos rules_valid_until_{0};
   int rule_failures_ = 0;  // in a row

@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/storage/tiering/format/settled.h"
 
 namespace narad::tiering {
@@ -85,7 +84,6 @@ Task<Result<void>> Garbage::clean_partition(Place place, Offset start) {
 
 Task<Result<std::vector<std::string>>> Garbage::store_proof(Place place, Offset start) {
   std::vector<std::string> replaced;
-  if (context_.metastore.view()->feature_level < kFreeingFeatureLevel) co_return replaced;
   if (!place.topic().freed_after_ms()) {
     // The topic may have freed records before its setting was changed.
     if (!place.row().used) co_return replaced;

@@ -201,8 +201,6 @@ Task<Result<void>> Keeper::remove_uploaded(Place place, LocalLog local, ChainPtr
 }
 
 Task<Result<bool>> Keeper::is_in_manifest(Place place) {
-  // Below that level, there are no manifests.
-  if (context_.metastore.view()->feature_level < kStoreWriterFeatureLevel) co_return true;
   if (context_.env.clock.mono() - manifests_since_ >= context_.options.pulse / 2) {
     manifests_.clear();
     manifests_since_ = context_.env.clock.mono();

@@ -32,7 +32,6 @@ struct Options {
   Nanos pulse = std::chrono::seconds(10);  // between two pulses in the store
   bool read_only = false;
   std::vector<std::string> ignored_rules = {};  // see objstore::Lifecycle
-  bool keeps_segments_in_doubt = false;         // see objstore::Lifecycle::doubt_of()
 };
 
 // The referenced objects must outlive the Service's stop().

@@ -5,6 +5,9 @@
 
 namespace narad::tiering {
 
+namespace {
+
+// A bucket that only releases up to 0.13.0 have written to has no other pulse.
 Task<Result<SeenPulses>> read_writer_object(ClusterStore& store, std::uint64_t store_id) {
   const std::string key = writer_key(store_id);
   const auto text = co_await store.get(key, {0, kPulseBytes});
@@ -19,6 +22,8 @@ Task<Result<SeenPulses>> read_writer_object(ClusterStore& store, std::uint64_t s
   }
   co_return SeenPulses{{}, {}, true};
 }
+
+}  // namespace
 
 // The writer object is closed after the first pulse object is written, so it is read first.
 Task<Result<SeenPulses>> read_pulses(ClusterStore& store, std::uint64_t store_id) {

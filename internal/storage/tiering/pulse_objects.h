@@ -14,9 +14,7 @@ struct SeenPulses {
   bool damaged = false;       // the writer object
 };
 
-// Reads only the writer object, as a cluster below feature level 13 does.
-Task<Result<SeenPulses>> read_writer_object(ClusterStore& store, std::uint64_t store_id);
-// Reads the pulses of writers at any level.
+// Reads the pulse objects and the writer object.
 Task<Result<SeenPulses>> read_pulses(ClusterStore& store, std::uint64_t store_id);
 // Returns the newest of those, or a Pulse without a serial. Fails with data_loss if there is only a
 // damaged one.

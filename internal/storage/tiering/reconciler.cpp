@@ -297,12 +297,6 @@ Task<Result<void>> Reconciler::compare(Place place, std::shared_ptr<Progress> pr
   Comparison comparison(context_, *now, pin, listed, settled);
   NARAD_CO_TRY(RemoteLog remote, co_await comparison.run());
   const RemoteLog& before = now->remote();
-  // Below that level, no object is deleted.
-  if (context_.metastore.view()->feature_level < kStoreWriterFeatureLevel &&
-      remote.fork_to != Offset(0)) {
-    decide(*progress, Appending::allowed);
-    co_return Error(Errc::unavailable, "the store has a fork, which needs feature level 12");
-  }
   if (remote == before) co_return ok();
   if (!before.active() && remote.end == Offset(0))
     remote = starting_at(remote, {}, pin->log->first_local_segment().base);

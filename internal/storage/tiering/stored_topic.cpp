@@ -17,22 +17,17 @@ Task<Result<std::string>> read_manifest_text(ClusterStore& store, std::string pr
 
 Task<Result<void>> write_position(Context& context, std::string prefix, Offset acked_below,
                                   ChainPtr chain) {
-  std::optional<std::string> name(kPositionName);
-  if (context.metastore.view()->feature_level >= kMachineFaultsFeatureLevel)
-    name = position_name(acked_below, *chain);
+  const std::optional<std::string> name = position_name(acked_below, *chain);
   if (!name) co_return Error(Errc::conflict, "the object of the last acked record is not known");
   NARAD_CO_TRY(co_await context.store.check());
   // Each new owner comes to the same position again.
-  if (*name != kPositionName) {
-    if (co_await context.store.size_of(prefix + *name)) co_return ok();
-  }
+  if (co_await context.store.size_of(prefix + *name)) co_return ok();
   co_return co_await context.store.put(prefix + *name,
                                        objstore::content_of(encode_position(acked_below)));
 }
 
 Task<Result<void>> remove_replaced_positions(Context& context, std::string prefix,
                                              Offset acked_below) {
-  if (context.metastore.view()->feature_level < kMachineFaultsFeatureLevel) co_return ok();
   NARAD_CO_TRY(const objstore::Page page,
                co_await context.store.list(prefix, cat(prefix, kPositionNameStart)));
   bool has_digest = false;  // some position has; those sort first

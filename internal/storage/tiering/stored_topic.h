@@ -11,11 +11,11 @@ namespace narad::tiering {
 // archived or too large.
 Task<Result<std::string>> read_manifest_text(ClusterStore& store, std::string prefix);
 
-// Writes a position below a partition's prefix, as the cluster's feature level allows. Fails with
-// conflict if the chain lacks the last acked record.
+// Writes a position below a partition's prefix. Fails with conflict if the chain lacks the last
+// acked record.
 Task<Result<void>> write_position(Context& context, std::string prefix, Offset acked_below,
                                   ChainPtr chain);
-// Removes the positions that a written one replaces.
+// Removes the positions that a written one replaces, including a plain one (format/position.h).
 Task<Result<void>> remove_replaced_positions(Context& context, std::string prefix,
                                              Offset acked_below);
 

@@ -12,10 +12,6 @@ namespace {
 constexpr RaftIndex kEveryEntry{UINT64_MAX};
 constexpr int kClosingFailuresMax = 4;
 
-bool has_pulse_objects(const metastore::State& view) {
-  return view.feature_level >= kMachineFaultsFeatureLevel;
-}
-
 bool is_store_error_in(const Result<void>& outcome) {
   return !outcome && is_store_error(outcome.error());
 }
@@ -62,7 +58,6 @@ Task<void> WriterWatch::run() {
 
 bool WriterWatch::is_needed() {
   const metastore::ViewPtr view = context_.metastore.view();
-  if (view->feature_level < kStoreWriterFeatureLevel) return false;
   bool needed = context_.any_tiered();
   if (needed || !context_.store.configured()) return needed;
   view->deleted.for_each([&](const auto& deleted) { needed = needed || deleted->has_objects; });
@@ -71,8 +66,7 @@ bool WriterWatch::is_needed() {
 
 Task<Result<void>> WriterWatch::look() {
   const metastore::ViewPtr view = context_.metastore.view();
-  const auto read_store = has_pulse_objects(*view) ? read_pulses : read_writer_object;
-  Result<SeenPulses> read = co_await read_store(context_.store, view->store_id);
+  Result<SeenPulses> read = co_await read_pulses(context_.store, view->store_id);
   // A damaged object says nothing, and is written again.
   const bool damaged = read && read.value().damaged && read.value().newest.empty();
   const StoreWriter& writer = view->store_writer;
@@ -117,8 +111,8 @@ Task<Result<void>> WriterWatch::renew(metastore::ViewPtr view, SeenPulses seen, 
   const StoreWriter& writer = view->store_writer;
   const Pulse read = decisive_pulse(writer, seen.newest);
   // If the writer object could not be closed, another writer's pulses there may have old serials.
-  const bool is_undisturbed = !has_pulse_objects(*view) || is_closing(seen.writer_object) ||
-                              (!seen.damaged && seen.writer_object == closing_.found);
+  const bool is_undisturbed =
+      is_closing(seen.writer_object) || (!seen.damaged && seen.writer_object == closing_.found);
   const bool has_stood = sighting == Sighting::latest && written_ == read.token && is_undisturbed;
   written_ = 0;
   // A claim since the read may have excused what it found.
@@ -146,11 +140,10 @@ Task<Result<void>> WriterWatch::renew(metastore::ViewPtr view, SeenPulses seen, 
     }
   }
   next.written = context_.env.clock.wall_millis();
-  const std::string key = has_pulse_objects(*view) ? pulse_prefix(view->store_id) + pulse_name(next)
-                                                   : writer_key(view->store_id);
+  const std::string key = pulse_prefix(view->store_id) + pulse_name(next);
   NARAD_CO_TRY(co_await context_.store.put(key, objstore::content_of(encode_pulse(next))));
   written_ = next.token;
-  if (has_pulse_objects(*view) && !is_closing(seen.writer_object))
+  if (!is_closing(seen.writer_object))
     co_await close_writer_object(view->store_id, seen.writer_object, next);
   co_return ok();
 }
@@ -220,8 +213,7 @@ RaftIndex WriterWatch::deletes_through() const {
 
 RaftIndex WriterWatch::removes_through() const {
   const metastore::ViewPtr view = context_.metastore.view();
-  if (view->feature_level < kStoreWriterFeatureLevel || view->members.size() == 1)
-    return kEveryEntry;
+  if (view->members.size() == 1) return kEveryEntry;
   return sees_old_ || others().stale > 0 ? RaftIndex(0) : shared_after_;
 }
 

@@ -178,7 +178,7 @@ Task<Result<Listing>> Copier::confirm_history(Listing listing) {
     control_.on_progress();
     return !control_.interrupted();
   };
-  // An older source also lists uncommitted bytes, which it may truncate later.
+  // A listing without an opening may include uncommitted bytes, which its source may truncate.
   const bool committed = listing.opening != 0 && staging_->newest().listing.opening != 0;
   if (committed) divergence_ = lacks(listing, copy.segments);
   if (divergence_.empty()) {
@@ -454,7 +454,7 @@ Task<Result<void>> Copier::compare_with_source(Offset base) {
   Task<Result<SegmentDigests>> call = context_.calls.digests(owner_.source, ref(), base);
   auto digests = co_await unless_abandoned(std::move(call));
   if (!digests && digests.error().code() == Errc::not_found) {
-    // An older source has none; or the segment is gone, and the next listing says so.
+    // The source serves no digests; or the segment is gone, and the next listing says so.
     const Listing& listing = staging_->newest().listing;
     SegmentDigests none;
     for (const ListedSegment& s : listing.segments) {

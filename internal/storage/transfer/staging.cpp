@@ -254,8 +254,8 @@ Result<void> Staging::cut(Offset base, std::uint64_t to) {
   segment.summed = false;
   segment.walked = 0;
   NARAD_TRY(write_record());
-  // Proof: the source does not list these bytes as committed (any more), and it runs an older
-  // release, which lists bytes that it may truncate. A newer source with fewer bytes is refused by
+  // Proof: the source does not list these bytes as committed (any more), and its listing has no
+  // opening, so it may truncate listed bytes. Any other source with fewer bytes is refused by
   // lacks(). cut_after() has a proof of its own.
   NARAD_TRY(auto file, fs_.open(path(base), OpenMode::read_write));
   NARAD_TRY(file->truncate(to));
@@ -394,7 +394,7 @@ Result<void> Staging::append(SegmentRange range, const std::string& bytes) {
   Segment& segment = segments_[range.base];
   segment.dirty = true;
   segment.summed = false;
-  segment.cut_to_hwm = false;
+  segment.was_cut = false;
   if (auto written = write_all(*file, as_bytes(bytes), range.from); !written) {
     const Error error = written.error();
     auto back = file->truncate(range.from);

@@ -149,9 +149,9 @@ class Staging {
   // traffic may be waiting, can start from there.
   Result<void> walk_ahead();
 
-  // Truncates frames at or past the high watermark from the last segment. An older source lists
-  // file sizes, which may include uncommitted frames.
-  Result<void> cut_to_hwm();
+  // Truncates frames at or past the high watermark from the last segment. No uncommitted frame may
+  // become part of a copy, even if the listing has included it.
+  Result<void> cut_uncommitted_frames();
   // verify() checks that the copy matches the newest listing. `problem` is empty if it does; a
   // mismatch() is a problem. It changes nothing, and reads only the headers of the last segment.
   // With `digests`, a block that was never compared with the source is a problem too.
@@ -220,7 +220,7 @@ class Staging {
     std::uint64_t synced = 0;  // of them, as recorded or to be recorded
     bool dirty = false;        // modified since the last sync
     bool read_back = true;     // `digests` covers all `bytes`
-    bool cut_to_hwm = false;   // shorter than listed on purpose
+    bool was_cut = false;      // shorter than listed on purpose
     bool summed = false;       // its .sum file is written
     // The length of the prefix that walk_ahead() found to be frames with intact headers.
     std::uint64_t walked = 0;

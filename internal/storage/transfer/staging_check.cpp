@@ -130,7 +130,7 @@ Result<void> Staging::replace(SegmentRange range, const std::string& bytes) {
                  cat("the source returned ", bytes.size(), " bytes of block ", range.from,
                      " of segment ", range.base, ", not ", range.bytes));
   }
-  // Not for an older source: it lists uncommitted bytes, which it may overwrite later.
+  // A listing without an opening may include uncommitted bytes, which its source may overwrite.
   if (newest().listing.opening != 0) {
     const BlockInDoubt other{range.base, range.from, range.bytes, block.expected};
     NARAD_TRY(const std::string why, find_divergence(fs_, directory_, log_, other, bytes));
@@ -283,7 +283,7 @@ Result<void> Staging::walk_ahead() {
   }
 }
 
-// An older source does not name its log: its control frames do.
+// If the listing does not name the log, its control frames do.
 Result<LogId> Staging::known_log() const {
   if (log_ != LogId(0)) return log_;
   for (auto s = segments_.rbegin(); s != segments_.rend(); ++s) {
@@ -295,7 +295,7 @@ Result<LogId> Staging::known_log() const {
 
 Result<Offset> Staging::end() const { return walk_last(std::nullopt, nullptr); }
 
-Result<void> Staging::cut_to_hwm() {
+Result<void> Staging::cut_uncommitted_frames() {
   NARAD_ASSERT(reached_source());
   const Offset hwm = newest().listing.hwm;
   std::uint64_t at = 0;
@@ -304,8 +304,8 @@ Result<void> Staging::cut_to_hwm() {
   const Offset base = segments_.rbegin()->first;
   NARAD_TRY(cut(base, at));
   Segment& segment = segments_.at(base);
-  segment.cut_to_hwm = true;
-  // An older source has no digests to compare with, and none would match the truncated block.
+  segment.was_cut = true;
+  // No digest of the source would match the truncated block.
   for (std::size_t b = 0; b < segment.blocks.size(); ++b) {
     segment.blocks[b].state = Block::State::unknown;
     segment.blocks[b].bytes = static_cast<std::uint32_t>(block_bytes(segment.bytes, b));
@@ -338,7 +338,7 @@ Result<Staging::Verdict> Staging::verify(bool digests) const {
     if (staged == segments_.end()) return wrong(cat("segment ", s.base, " is missing"));
     NARAD_TRY(FileStat stat, fs_.stat(path(s.base)));
     stat.size = trusted_size(s.base, stat.size);
-    const bool cut = staged->second.cut_to_hwm && staged->second.bytes <= s.bytes;
+    const bool cut = staged->second.was_cut && staged->second.bytes <= s.bytes;
     if (stat.size != staged->second.bytes || (stat.size != s.bytes && !cut)) {
       return wrong(cat("segment ", s.base, " has ", stat.size, " bytes, not ", s.bytes));
     }

@@ -51,7 +51,7 @@ Result<bool> Staging::survey_one(PartialCopy& copy) const {
     if (!more) return true;
     const seglog::ScanItem& item = scanner.item();
     if (item.kind != seglog::ScanItem::Kind::frame) continue;
-    if (item.to > listing.hwm) return true;  // an older source also lists uncommitted frames
+    if (item.to > listing.hwm) return true;  // a listing may include uncommitted frames
     add_gap(contents, item.from);
     contents.records += item.header.records;
     contents.end = item.to;

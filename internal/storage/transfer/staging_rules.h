@@ -57,7 +57,7 @@ std::string went_back(const TakenListing* before, Offset highest_hwm, const List
 
 // Returns the modification time that makes a copied segment as old on this node's clock as the
 // original is on the source's, so that retention is unaffected. Returns nothing, and the copy keeps
-// its write time, if the listing lacks either time (as from an older source) or the result is more
+// its write time, if the listing lacks either time or the result is more
 // than an hour in the future.
 std::optional<UnixMillis> copied_mtime(const ListedSegment& segment,
                                        std::optional<UnixMillis> listed_at, UnixMillis arrived_at,

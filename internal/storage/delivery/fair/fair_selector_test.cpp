@@ -13,7 +13,6 @@ class FairDelivery : public DeliveryTest {
  protected:
   void begin(FairRules given = {true}) {
     rules = given;
-    config.stores_all_leases = [] { return true; };
     open();
     delivery->set_fair_rules(rules);
   }
@@ -330,8 +329,6 @@ TEST_F(FairDelivery, FirstReadOfTheScanHangs_DelaysConsumesOnlyOnce) {
 }
 
 TEST_F(FairDelivery, ManyUnreadRecordsOfALimitedKey_CostAConsumeOneRead) {
-  config.may_store_history = [] { return true; };
-  config.history_scope = [] { return HistoryScope::full; };
   begin({true, 1});
   commit(30, "a", delayed_by(1h));
   for (std::string& payload : data.payloads) payload.resize(1U << 20U);  // each fills a read
@@ -441,8 +438,6 @@ TEST_F(FairDelivery, TieredBacklog_IsNotFetchedWithoutAConsumer) {
 }
 
 TEST_F(FairDelivery, DelayedRecordInTheStore_HoldsUpNoOtherAndIsReadWhenDue) {
-  config.may_store_history = [] { return true; };
-  config.history_scope = [] { return HistoryScope::full; };
   begin({true, 1});
   commit(1, "a", delayed_by(1h));
   data.bounds.local = data.bounds.hwm;

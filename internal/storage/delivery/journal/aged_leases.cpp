@@ -10,7 +10,6 @@ void AgedLeases::follow(std::span<const TableChange>) {
 }
 
 void AgedLeases::note_granted(Lease lease) {
-  if (!state_.config.stores_all_leases) return;
   start_ticking();
   young_.push_back({lease, next_tick_});
 }
@@ -26,7 +25,7 @@ Task<void> AgedLeases::tick() {
     co_await sleep_for(state_.env, kTick);
     next_tick_ = state_.now() + kTick;
     write_outdated();
-    store_granted_by(is_extended() ? state_.now() - kAge : Nanos::min());
+    store_granted_by(state_.now() - kAge);
   } while (!young_.empty());
   std::vector<Young>().swap(young_);
   ticking_ = false;

@@ -2,6 +2,9 @@
 
 #include <gtest/gtest.h>
 
+#include <fstream>
+#include <sstream>
+
 #include "pkg/sim/solo.h"
 
 namespace narad::delivery {
@@ -56,9 +59,25 @@ TEST(LeaseFormat, TornLastEntry_IsNormalAndAnyEarlierDamageIsReported) {
   EXPECT_EQ(decode_leases(first, kLeasesIdentity + 1).readability, Readability::damaged);
 }
 
+// The file has some_leases(), and then an entry that acks record 2 and leases 4.
+TEST(LeaseFormat, FirstVersion_IsReadAndLosesNothingWhenItIsWrittenAgain) {
+  std::ostringstream file;
+  file << std::ifstream("testdata/golden/consumer_state/v1.consumer.leases", std::ios::binary)
+              .rdbuf();
+  const DecodedLeases read = decode_leases(to_bytes(file.str()), kLeasesIdentity);
+  EXPECT_FALSE(read.is_suspect({3, 11}));
+  // That version does not say whether an attempt was repeated.
+  const LeaseState state{
+      {Offset(3), {{Offset(5), Offset(7)}}},
+      {{Offset(2), Offset(3)}, {Offset(5), Offset(6)}},
+      {{Offset(4), 13, 23, 1, 500}, {Offset(9), 12, 22, 3, 1, 77, kIrrevocable}}};
+  EXPECT_EQ(read.state, state);
+  EXPECT_EQ(decode_leases(encode_again(kLeasesIdentity, read), kLeasesIdentity).state, state);
+}
+
 TEST(LeaseFormat, SecondVersion_KeepsEveryFieldAndIsFinalOnlyAtItsEnd) {
   LeaseState state = some_leases();
-  state.extended = state.is_final = true;
+  state.is_final = true;
   state.leases[0] = {Offset(2), 0, 21, 2, 30'000, 0, 99, 4, true, UnixMillis(5)};
   state.dues = {{{Offset(12), 1, 700, true, 2}, UnixMillis(6)}};
   state.blocked_ms = 8;
@@ -117,7 +136,6 @@ TEST_F(LeaseFiles, LogIsShorterThanTheLeases_ItsOffsetsAreRemovedFromTheFile) {
 class PaddedLeaseFile : public LeaseFiles {
  protected:
   PaddedLeaseFile() {
-    budget->enable();
     EXPECT_TRUE(file.write(whole({3, 10})));
     append(1);
   }
@@ -164,7 +182,7 @@ TEST_F(PaddedLeaseFile, GapInAWrite_IsDamageOnlyIfAnotherWriteFollows) {
 }
 
 TEST(WindowMarksInJournal, AreStoredAndClampedWithTheLog) {
-  LeaseState state{.positions = {}, .extended = true};
+  LeaseState state{.positions = {}};
   state.window = {Offset(3),
                   {{Offset(4), Offset(7), UnixMillis(50)}, {Offset(8), Offset(9), UnixMillis(70)}}};
   EXPECT_EQ(decode_leases(encode_leases(1, {1, 1}, state), 1).state, state);

@@ -40,11 +40,8 @@ class Replay {
   }
 
   LeaseState state() {
-    LeaseState out{.positions = {},
-                   .extended = extended_,
-                   .is_final = is_final_,
-                   .blocked_ms = blocked_ms_,
-                   .window = window_};
+    LeaseState out{
+        .positions = {}, .is_final = is_final_, .blocked_ms = blocked_ms_, .window = window_};
     for (const auto& [offset, due] : dues_) {
       if (!settled_.contains(offset)) out.dues.push_back(due);
     }
@@ -134,11 +131,13 @@ class Replay {
       return true;
     }
     if (kind == kHeld || kind == kHeldForAttempt) {
-      const StoredLease lease{offset,      in.u64(),
-                              in.u32(),    static_cast<std::uint32_t>(in.varint()),
-                              in.varint(), kind == kHeld ? 0 : in.u64()};
+      StoredLease lease{offset,         in.u64(),    in.u32(),
+                        take_count(in), in.varint(), kind == kHeld ? 0 : in.u64()};
       if (extended_ || !in.ok() || lease.deliveries == 0 || lease.length_ms > kLeaseMillisMax)
         return false;
+      // Version 1 does not say whether an attempt was repeated, so a client may have seen the
+      // lease.
+      if (lease.attempt != 0) lease.call = kIrrevocable;
       leases_[offset] = lease;
       return true;
     }
@@ -245,33 +244,24 @@ void LeaseEntry::blocked(std::uint64_t ms) {
   ByteWriter(bytes_).varint(std::min(ms, kLeaseMillisMax));
 }
 
-void LeaseEntry::held(const StoredLease& lease, bool extended) {
+void LeaseEntry::held(const StoredLease& lease) {
   ByteWriter out(bytes_);
-  if (extended) {
-    set_time(lease.since);
-    const HolderPtr& holder = lease.holder.who;
-    const std::size_t holder_index = holder ? index_of(*holder) : 0;
-    begin(kHeldExtended, lease.offset);
-    out.u8(static_cast<std::uint8_t>((lease.key != 0 ? kHasKey : 0) |
-                                     (lease.attempt != 0 ? kHasAttempt : 0) |
-                                     (lease.doubtful ? kIsDoubtful : 0) |
-                                     (lease.excused ? kIsExcused : 0) | (holder ? kHasHolder : 0)));
-    out.u32(lease.nonce);
-    out.u64(lease.call);
-    out.varint(lease.deliveries);
-    out.varint(lease.uncounted);
-    out.varint(lease.length_ms);
-    if (lease.key != 0) out.u64(lease.key);
-    if (lease.attempt != 0) out.u64(lease.attempt);
-    if (holder) out.varint(holder_index);
-    return;
-  }
-  begin(lease.attempt == 0 ? kHeld : kHeldForAttempt, lease.offset);
-  out.u64(lease.key);
+  set_time(lease.since);
+  const HolderPtr& holder = lease.holder.who;
+  const std::size_t holder_index = holder ? index_of(*holder) : 0;
+  begin(kHeldExtended, lease.offset);
+  out.u8(static_cast<std::uint8_t>((lease.key != 0 ? kHasKey : 0) |
+                                   (lease.attempt != 0 ? kHasAttempt : 0) |
+                                   (lease.doubtful ? kIsDoubtful : 0) |
+                                   (lease.excused ? kIsExcused : 0) | (holder ? kHasHolder : 0)));
   out.u32(lease.nonce);
+  out.u64(lease.call);
   out.varint(lease.deliveries);
+  out.varint(lease.uncounted);
   out.varint(lease.length_ms);
+  if (lease.key != 0) out.u64(lease.key);
   if (lease.attempt != 0) out.u64(lease.attempt);
+  if (holder) out.varint(holder_index);
 }
 
 void LeaseEntry::window(const WindowMarks& marks) {
@@ -301,15 +291,14 @@ Bytes encode_leases(std::uint64_t identity, LeaseVersion version, const LeaseSta
     entry.settled({Offset(0), state.positions.frontier}, false);
   for (const OffsetRun& run : state.positions.acked_ahead) entry.settled(run, false);
   for (const OffsetRun& run : state.acked) entry.settled(run, true);
-  for (const StoredLease& lease : state.leases) entry.held(lease, state.extended);
+  for (const StoredLease& lease : state.leases) entry.held(lease);
   for (const StoredDue& due : state.dues) entry.due(due);
   for (const Rejection& nack : state.reasons) entry.reason(nack);
   if (state.blocked_ms != 0) entry.blocked(state.blocked_ms);
-  if (state.extended) entry.window(state.window);
+  entry.window(state.window);
   if (state.is_final) entry.mark_final();
   Bytes file;
-  put_header(file, kLeasesMagic, {identity, version.epoch},
-             state.extended ? kExtendedLeasesVersion : kConsumerStateVersion);
+  put_header(file, kLeasesMagic, {identity, version.epoch}, kExtendedLeasesVersion);
   const Bytes first = entry.take({identity, version.sequence});
   file.insert(file.end(), first.begin(), first.end());
   return file;

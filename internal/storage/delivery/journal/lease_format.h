@@ -4,8 +4,8 @@
 // owner's epoch, and the entries are numbered consecutively. The first describes the whole state.
 // Pure.
 //
-// From feature level 13 on, zeros may follow the last entry, and the flags field of an entry is 1
-// if the entry was written together with the one before it.
+// Zeros may follow the last entry, and the flags field of an entry is 1 if the entry was written
+// together with the one before it.
 //
 // An entry is a list of operations. Each is a u8 kind and an offset, which is the zigzag varint
 // distance from the offset of the operation before it in the entry:
@@ -14,8 +14,9 @@
 //   3 settled: varint number of records, whose leases are over too
 //   4 acked:   the same, and a consumer is known to have acked them
 //   5 held for an attempt: as 1, and then the u64 attempt
-// Version 2, from feature level 13 on, has these in place of 1 and 5. 7, 8, 10 and 13 ignore
-// their offset.
+// Those are the operations of version 1, which is only read. Ordered partitions have it that no
+// release from 0.14.0 on has written to. Version 2 has these in place of 1 and 5. 7, 8, 10 and 13
+// ignore their offset.
 //   6 held:    u8 flags, u32 nonce, u64 call, varint deliveries, varint other receives, varint
 //              length in ms, and then the u64 key (flag 1) and the u64 attempt (flag 2). Flag 4:
 //              doubtful. Flag 8: excused. Flag 16: the varint index of its holder follows. The
@@ -94,7 +95,6 @@ struct LeaseState {
   ConsumerPositions positions;           // all of them only in an ordered partition
   std::vector<OffsetRun> acked = {};     // as in DeliveryHistory
   std::vector<StoredLease> leases = {};  // ascending
-  bool extended = false;                 // it has version 2, which the others need
   std::vector<StoredDue> dues = {};      // ascending
   bool is_final = false;
   std::uint64_t blocked_ms = 0;
@@ -108,7 +108,7 @@ Offset reach_of(const LeaseState& state);
 // Collects the operations of one entry.
 class LeaseEntry {
  public:
-  void held(const StoredLease& lease, bool extended = false);
+  void held(const StoredLease& lease);
   void due(const StoredDue& due);
   void reason(const Rejection& nack);
   void mark_final();

@@ -54,8 +54,6 @@ class LeaseJournal {
   LeaseEntry& entry();
   // Makes the next entry a description of the whole state.
   void rewrite();
-  // The same, but it causes no write by itself.
-  void start_new_file() { must_rewrite_ = true; }
   // Like rewrite(), after keeping a copy of the present file.
   void replace_damaged();
   // An ordinary partition has no journal until it has had something to store.

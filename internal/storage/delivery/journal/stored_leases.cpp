@@ -26,14 +26,6 @@ StoredLeases::StoredLeases(DeliveryState& state, LeaseVersion stored)
 
 bool StoredLeases::is_ordered() const { return state_.config.ordered; }
 
-bool StoredLeases::is_extended() {
-  if (!extended_ && state_.config.stores_all_leases && state_.config.stores_all_leases()) {
-    extended_ = true;
-    journal_.start_new_file();
-  }
-  return extended_;
-}
-
 // ---- resuming ----------------------------------------------------------------------------------
 
 void StoredLeases::start(const DecodedLeases& stored) {
@@ -54,7 +46,6 @@ void StoredLeases::start(const DecodedLeases& stored) {
 }
 
 void StoredLeases::resume(const LeaseState& stored) {
-  extended_ = extended_ || stored.extended;
   window_.merge(stored.window);
   table_.add_known_acks(stored.acked);
   for (const StoredLease& lease : stored.leases) {
@@ -63,9 +54,7 @@ void StoredLeases::resume(const LeaseState& stored) {
     const Nanos expiry = state_.now() + rest->left;
     const Lease resumed{lease.offset, LeaseNonce(lease.nonce), lease.deliveries};
     const HolderNumber holder = table_.holders().intern(state_.now(), lease.holder.who);
-    // The first version of the journal does not say whether an attempt was repeated.
-    const std::uint64_t call = lease.attempt != 0 && !stored.extended ? kIrrevocable : lease.call;
-    if (!table_.resume(resumed, expiry, {call, true, rest->doubtful, lease.excused, holder}))
+    if (!table_.resume(resumed, expiry, {lease.call, true, rest->doubtful, lease.excused, holder}))
       continue;
     table_.set_uncounted(lease.offset, lease.uncounted);
     on_resumed(lease);
@@ -163,15 +152,14 @@ StoredDue StoredLeases::describe_due(Offset offset) const {
 
 LeaseState StoredLeases::describe() {
   state_.follow_changes();
-  LeaseState all{
-      .positions = {}, .extended = is_extended(), .is_final = phase_ == Phase::sealed_final};
+  LeaseState all{.positions = {}, .is_final = phase_ == Phase::sealed_final};
   for (const auto& [lease, expiry] : table_.consumer_leases()) {
     if (const auto held = table_.held(lease.offset); held && held->marks.stored)
       all.leases.push_back(describe(*held));
   }
   window_.clamp(state_.source->bounds().hwm);
   all.window = window_;
-  if (all.extended) all.reasons = state_.reasons.all();
+  all.reasons = state_.reasons.all();
   changed_.erase({state_.source->bounds().hwm, Offset(UINT64_MAX)});
   for (const OffsetRun& run : changed_.runs()) {
     for (Offset at = run.begin; at < run.end;) {
@@ -182,7 +170,7 @@ LeaseState StoredLeases::describe() {
     }
   }
   complete_state(all);
-  if (all.extended && blocked_until_) all.blocked_ms = whole_millis(*blocked_until_ - state_.now());
+  if (blocked_until_) all.blocked_ms = whole_millis(*blocked_until_ - state_.now());
   return all;
 }
 
@@ -202,8 +190,7 @@ void StoredLeases::follow_clock(bool trusted) {
 
 void StoredLeases::write_held(Offset offset) {
   if (grants_unstored()) note_clock();
-  const bool extended = is_extended();
-  if (const auto held = table_.held(offset)) journal_.entry().held(describe(*held), extended);
+  if (const auto held = table_.held(offset)) journal_.entry().held(describe(*held));
 }
 
 void StoredLeases::write_outdated() {
@@ -247,7 +234,7 @@ void StoredLeases::note_changed(Offset offset) {
 
 void StoredLeases::mark_window(const WindowMarks& marks) {
   window_.merge(marks);
-  if (!is_extended() || state_.closing) return;
+  if (state_.closing) return;
   journal_.entry().window(marks);
   if (phase_ == Phase::sealed_final) journal_.entry().mark_final();
 }
@@ -318,7 +305,7 @@ void StoredLeases::update_expiry() {
 }
 
 void StoredLeases::seal() {
-  if (is_sealed() || !is_extended()) return;
+  if (is_sealed()) return;
   phase_ = Phase::sealed;
   update_expiry();
   state_.offer();
@@ -339,7 +326,6 @@ void StoredLeases::unseal() {
 }
 
 void StoredLeases::check_invariants() const {
-  NARAD_ASSERT(!is_sealed() || extended_, "only level 13 has final entries");
   NARAD_ASSERT(!is_sealed() || table_.is_expiry_suspended() || state_.closing,
                "a sealed lease could expire");
   NARAD_ASSERT(resumed_.empty() || !journal_.has_begun());

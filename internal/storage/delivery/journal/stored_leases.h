@@ -28,8 +28,6 @@ class StoredLeases {
 
   LeaseJournal& journal() { return journal_; }
   bool is_ordered() const;
-  // Whether the cluster has feature level 13. Below it, only ordered leases are stored.
-  bool is_extended();
   // Returns once all that is to be stored so far is committed. Errors: see LeaseJournal::commit().
   Task<Result<void>> commit(Deadline deadline);
   // Returns true, once, if a consumer has given back or shortened a stored lease.
@@ -71,7 +69,7 @@ class StoredLeases {
 
   // ---- Changes to single records
 
-  // Call for a record that a user has deleted or rescheduled. REQUIRES: is_extended().
+  // Call for a record that a user has deleted or rescheduled.
   void note_changed(Offset offset);
   const OffsetSet& changes() const { return changed_; }
   // Call before the other consumer files are stored on every in-sync replica, and pass the result
@@ -82,7 +80,7 @@ class StoredLeases {
   // ---- The deduplication window
 
   const WindowMarks& window_marks() const { return window_; }
-  // Adds to them. Below feature level 13, they are kept only in memory.
+  // Adds to them.
   void mark_window(const WindowMarks& marks);
   void note_late_commit(LateCommit commit);
 
@@ -156,7 +154,6 @@ class StoredLeases {
   StoredLease describe(const LeaseTable::HeldLease& held) const;
   StoredDue describe_due(Offset offset) const;
 
-  bool extended_ = false;
   Phase phase_ = Phase::serving;
   Consumers consumers_ = Consumers::none_yet;
   std::optional<Nanos> clock_offset_;  // of the wall clock from the monotonic one

@@ -12,10 +12,6 @@ using namespace std::chrono_literals;
 class LastingLeases : public DeliveryTest {
  protected:
   using Numbers = std::vector<std::uint64_t>;
-  LastingLeases() {
-    config.stores_all_leases = config.may_store_history = [this] { return upgraded; };
-    config.history_scope = [] { return HistoryScope::full; };
-  }
   void begin(std::uint64_t records) {
     log->commit(records);
     open();
@@ -42,7 +38,6 @@ class LastingLeases : public DeliveryTest {
     return {next.deliveries, next.uncounted};
   }
 
-  bool upgraded = true;
   const std::string path = join_path(kDirectory, kLeasesFileName);
 };
 
@@ -77,18 +72,6 @@ TEST_F(LastingLeases, OutageOutlastsTheLease_ItsHolderCanStillExtendIt) {
   world.advance(1h);
   delivery->stored_leases().unseal();
   EXPECT_EQ(delivery->extend(held, 30s), SettleStatus::done);
-}
-
-TEST_F(LastingLeases, LevelRisesUnderARunningJob_ItIsStoredOnlyThen) {
-  upgraded = false;
-  begin(1);
-  const Lease held = one();
-  world.advance(5s);
-  EXPECT_FALSE(journal());
-  upgraded = true;
-  world.advance(1s);
-  crash();
-  EXPECT_EQ(ack(held), SettleStatus::done);
 }
 
 TEST_F(LastingLeases, Crash_OnlyALeaseThatWasExtendedSinceCanFail) {
@@ -271,8 +254,7 @@ TEST_F(LastingLeases, DeleteAndReschedule_WriteNoHistoryAndSurviveCrashes) {
   change(2, std::nullopt);  // which writes the whole journal again
   crash();
   restart();
-  EXPECT_EQ(decode_leases(journal().value(), 0).state,
-            (LeaseState{.positions = {}, .extended = true}));
+  EXPECT_EQ(decode_leases(journal().value(), 0).state, LeaseState());
   EXPECT_EQ(offsets(3), Numbers{});
   world.advance(1h);
   EXPECT_EQ(offsets(3), Numbers{0});

@@ -1,11 +1,13 @@
 #pragma once
 // The names of a partition's consumer positions in the store. Pure.
 //
-// Below feature level 13, there is one object, named kPositionName. From that level on, each
-// position is an object of its own:
+// Each position is an object of its own:
 //   acked-OFFSET-DIGEST.position.json
 // A restore or an adoption can give an offset to another record. So the digest identifies the
 // content of the object that holds the last acked record.
+//
+// Clusters below feature level 13 wrote one plain position, named kPositionName. A bucket may still
+// have it, so an adoption reads it, and the first position with a digest replaces it.
 #include <optional>
 #include <string>
 #include <string_view>

@@ -1,12 +1,13 @@
 #pragma once
 // The pulses in the store, and the decisions that follow from reading them. Pure.
 //
-// Below feature level 13, each pulse replaces the writer object. That is one line, padded with
-// spaces to kPulseBytes:
-//   narad-writer 1 SERIAL TOKEN UNIX_MILLISECONDS XXH3
-// From that level on, each pulse is an object of its own, whose name has three hexadecimal numbers:
+// Each pulse is an object of its own, whose name has three hexadecimal numbers:
 //   COMPLEMENT_OF_SERIAL-TOKEN-UNIX_MILLISECONDS
-// So a listing begins with the newest, and need not pass old pulses or their delete markers.
+// So a listing begins with the newest, and need not pass old pulses or their delete markers. Its
+// content is one line, padded with spaces to kPulseBytes:
+//   narad-writer 1 SERIAL TOKEN UNIX_MILLISECONDS XXH3
+// Clusters below feature level 13 replaced one object, the writer object, with each such line. A
+// bucket may still have it, so it is read, and closed once (closing_pulse()).
 #include <optional>
 #include <string>
 #include <string_view>

@@ -1,7 +1,7 @@
 #pragma once
 // The empty object with which a partition that frees its messages says, before it deletes objects,
 // that the records below an offset are settled or have expired. A restored cluster relies on it.
-// It needs feature level 13. Pure.
+// Pure.
 //   settled-OFFSET-CLAIM
 #include <cstdint>
 #include <optional>
