@@ -16,8 +16,6 @@ constexpr Nanos kAnswerLasts = std::chrono::milliseconds(80);
 Result<std::uint64_t> room_of(const Result<http::Response>& answer) {
   if (!answer) return answer.error();
   const http::Response& response = answer.value();
-  // An earlier release lacks the route, so only a write can tell.
-  if (response.status == 404) return UINT64_MAX;
   if (response.status != 200) return wire::decode_error(response.body);
   const auto room = parse_number<std::uint64_t>(response.body);
   if (!room) return Error(Errc::internal, "its response is no number");

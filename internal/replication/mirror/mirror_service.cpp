@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/restart_window.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
@@ -228,11 +227,9 @@ Task<ingress::Claim> Service::ask_source(const Store::Stream& stream, Watch& wat
   if (stream.source.empty()) co_return ingress::Claim{};
   peer::Call call(http::Method::post, std::string(kClaimPath), encode_question(stream.origin));
   call.on_progress = [] {};
-  // On the control lane, no records are ahead of the question. That lane may be full, though, and
-  // older releases answer only on the replica lane.
-  Result<http::Response> answer = Error(Errc::unavailable, "");
-  if (uses_.metastore.view()->feature_level >= kMachineFaultsFeatureLevel)
-    answer = co_await uses_.caller.call(stream.source, peer::Lane::control, call, kClaimDeadline);
+  // On the control lane, no records are ahead of the question. That lane may be full, though.
+  Result<http::Response> answer =
+      co_await uses_.caller.call(stream.source, peer::Lane::control, call, kClaimDeadline);
   if (answer ? answer.value().status != 200 : answer.error().code() == Errc::unavailable)
     answer = co_await uses_.caller.call(stream.source, peer::Lane::replica, call, kClaimDeadline);
   const bool is_excluded = !answer && answer.error().has(peer::kExcluded);

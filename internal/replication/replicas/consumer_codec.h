@@ -3,7 +3,7 @@
 //
 // A copy is a sequence of parts, each {varint length, bytes}: the content of `consumer.offset`,
 // that of `consumer.deliveries`, and then one part for each cursor: {u64 attach epoch, u64 next
-// offset, the child's name}. From feature level 13 on, a part of only {u64 offset} follows for each
+// offset, the child's name}. A part of only {u64 offset} follows for each
 // mark of an unreadable record.
 #include <string>
 #include <string_view>

@@ -5,7 +5,6 @@
 
 #include "internal/cluster/metastore/rules/replica_rules.h"
 #include "internal/core/model/disks/room_demand.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/restart_window.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
@@ -204,8 +203,7 @@ Task<Result<void>> Context::propose(metastore::ReplicaChange change) {
 }
 
 Task<Result<void>> Context::propose_all(metastore::ChangeReplicas changes) {
-  if (metastore.view()->feature_level >= kReplicaMovesFeatureLevel)
-    changes.now = env.clock.wall_millis();
+  changes.now = env.clock.wall_millis();
   metastore::Command entry = std::move(changes);
   NARAD_CO_TRY(metastore::require_done(co_await metastore.propose(std::move(entry))));
   co_return ok();

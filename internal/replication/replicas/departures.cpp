@@ -32,7 +32,6 @@ Task<void> Departures::depart() {
     }
   });
   owners.erase(context_.node_id);
-  // An earlier release lacks the call, and notices the stop only when an append fails.
   ConcurrentTasks calls(context_.env);
   for (const std::string& owner : owners) {
     calls.add(caller_.call(owner, peer::Lane::replica,

@@ -60,7 +60,7 @@ OldFiles judge_old_files(const Assignment& row, const seglog::LogView& log, cons
           .disposable_if_copied = unmarked && row.promoted_epoch == RaftIndex(0)};
 }
 
-// Release 0.13.0 says nothing about its journal here, and offers it in a later call.
+// A member that says nothing about its journal here offers it in a later call.
 bool any_has_sound_leases(const std::vector<MemberAnswer>& others) {
   return std::ranges::any_of(others, [](const MemberAnswer& other) {
     return other.state && other.state->log != LogId(0) &&

@@ -6,7 +6,6 @@
 
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/core/model/disks/disk_space.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/replication/replicas/collection.h"
 #include "internal/replication/replicas/follower_expiry.h"
 #include "internal/replication/replicas/replica_files.h"
@@ -267,10 +266,6 @@ ReplicaState Followers::state_now(const storage::OpenPartition& replica) const {
   return state;
 }
 
-bool Followers::reports_space() const {
-  return context_.metastore.view()->feature_level >= kStragglersFeatureLevel;
-}
-
 Task<Result<ReplicaState>> Followers::state(std::string caller, ReplicaRef ref) {
   NARAD_CO_TRY(const auto lock, co_await admit(caller, ref));
   const auto guard = co_await lock->lock();
@@ -278,7 +273,7 @@ Task<Result<ReplicaState>> Followers::state(std::string caller, ReplicaRef ref) 
   if (!opened) co_await recover_from(caller, ref, opened.error());
   NARAD_CO_TRY(const auto pin, std::move(opened));
   std::optional<ReplicaSpace> space;
-  if (pin && ref.epoch != RaftIndex(0) && reports_space()) {
+  if (pin && ref.epoch != RaftIndex(0)) {
     auto job = [&fs = context_.env.fs, directory = (*pin)->directory] {
       return measure_space(fs, directory);
     };
@@ -557,7 +552,7 @@ Task<Result<void>> Followers::write_chunk(const storage::Pin& pin,
   const auto found = std::make_shared<Found>();
   const std::uint64_t bytes = chunk->bytes.size();
   const auto role = role_of(pin);
-  const bool measures = role && role->is_measurement_due(bytes) && reports_space();
+  const bool measures = role && role->is_measurement_due(bytes);
   Partition::LogJob append = [&fs = context_.env.fs, chunk = std::move(chunk), keep_free, lender,
                               measures, directory = pin->log->directory(),
                               found](seglog::SegmentedLog& files) -> Result<void> {
@@ -593,11 +588,9 @@ Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall
       co_await write_chunk(pin, chunk, call.keep_free, nullptr, is_only_full);
   if (!is_only_full) co_return appended;
   // Only the rest of the call can lead to free space. The answer's end shows that the records are
-  // missing. An owner of an earlier release would send them again without a pause.
+  // missing.
   const ReplicaState own = state_now(*pin.shared());
-  if (own.end.offset < call.committed ||
-      context_.metastore.view()->feature_level < kFreeingFeatureLevel)
-    co_return appended;
+  if (own.end.offset < call.committed) co_return appended;
   if (own.last_epoch == call.to.epoch) co_return ok();
   NARAD_CO_TRY(const Row row, check(caller, call.to));
   if (row->promoted_epoch <= own.last_epoch && context_.is_complete(call.to.id, own))

@@ -96,8 +96,6 @@ class Followers {
   // Returns nullopt if the disk works and has no usable log.
   Task<Result<std::optional<storage::Pin>>> open(const ReplicaRef& ref);
   ReplicaState state_now(const storage::OpenPartition& replica) const;
-  // Whether every node can read ReplicaState::space.
-  bool reports_space() const;
 
   // Makes the log a prefix of the caller's. Returns nullopt if that needs a new log, and the call
   // does not carry its beginning.

@@ -15,9 +15,9 @@ constexpr int kAsksLeases = 16;
 constexpr int kHasSettled = 32;
 constexpr int kHasStandIns = 64;
 constexpr int kLacksStandIns = 128;
-// Of a state that has `lacks_older_than`, which needs feature level 14.
+// Of a state that has `lacks_older_than`.
 constexpr std::uint8_t kStateVersionWithStragglers = 2;
-// Of a state that has `space` too, which needs the same level.
+// Of a state that has `space` too.
 constexpr std::uint8_t kStateVersionWithSpace = 3;
 
 void write_text(ByteWriter& out, std::string_view text) {
@@ -137,7 +137,7 @@ std::string encode(const AppendCall& call) {
   out.u8(call.throttled ? 1 : 0);
   write_text(out, call.consumers);
   out.u8(call.chunk ? 1 : 0);
-  // Releases up to 0.12.0 ignore these flags, which come last.
+  // These flags come last, and are left out if nothing needs them.
   const int flags =
       (call.asks_consumers ? kAsksConsumers : 0) | (call.stores_consumers ? kStoresConsumers : 0) |
       (call.chunk_age_ms != 0 ? kHasChunkAge : 0) | (call.leases ? kHasLeases : 0) |

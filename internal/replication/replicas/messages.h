@@ -24,7 +24,7 @@ struct ReplicaRef {
   friend bool operator==(const ReplicaRef&, const ReplicaRef&) = default;
 };
 
-// What a follower says about its consumer state. Releases up to 0.12.0 say nothing.
+// What a follower says about its consumer state.
 struct HeldConsumers {
   std::uint64_t digest = 0;  // of the last copy that it took since it opened the partition, or 0
   bool stored = false;       // that copy is durable
@@ -91,7 +91,7 @@ struct AppendCall {
   // of sync says so, and a call that begins its log anew.
   bool lacks_stand_ins = false;
   // The follower treats its disk as full if the chunk would leave fewer bytes. It is set only for a
-  // follower that has reported its space, which needs feature level 14.
+  // follower that has reported its space.
   std::uint64_t keep_free = 0;
 };
 

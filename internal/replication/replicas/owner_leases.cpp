@@ -44,8 +44,7 @@ void Owner::leases_written() {
 
 void Owner::add_leases(std::size_t follower, AppendCall& call) {
   // Without a journal of its own, the owner asks each follower once whether that has one.
-  if (!leases_.is_in_use() && (core_.has_offered(follower) || !stored_leases_.is_extended()))
-    return;
+  if (!leases_.is_in_use() && core_.has_offered(follower)) return;
   call.asks_leases = !leases_.has_begun() || !leases_.is_in_use();
   call.leases = core_.sends_leases(follower, call.chunk, own_log())
                     ? leases_.since(core_.follower(follower).leases)

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/replication/replicas/consumer_copy.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/copied_file.h"
@@ -85,7 +84,7 @@ storage::Partitions::Work beginning_of(const Context& context, const Row& row, N
     if (!kept) {
       NARAD_TRY(make_directories(fs, directory));
     }
-    if (!reaches_a_marker(r) && view->feature_level >= kPartialFailuresFeatureLevel) {
+    if (!reaches_a_marker(r)) {
       NARAD_TRY(fs.open(join_path(directory, seglog::kCopiedName), OpenMode::create));
     }
     // No crash may leave a log that does not know that it lacks older unsettled messages.
