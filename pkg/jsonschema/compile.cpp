@@ -449,9 +449,4 @@ bool Schema::is_compiled_from(std::string_view text, Mode mode) const {
 
 std::uint64_t Schema::memory_bytes() const { return compiled_->memory_bytes; }
 
-bool Schema::uses_extended_syntax() const {
-  return compiled_->draft < Draft::draft7 ||
-         std::ranges::any_of(compiled_->patterns, &Pattern::is_extended);
-}
-
 }  // namespace narad::jsonschema

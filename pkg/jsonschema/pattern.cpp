@@ -395,7 +395,6 @@ Pattern::Pattern() = default;
 Pattern::Pattern(Pattern&&) noexcept = default;
 Pattern::~Pattern() = default;
 std::size_t Pattern::memory() const { return memory_; }
-bool Pattern::is_extended() const { return extended_; }
 
 Result<Pattern> Pattern::compile(std::string_view text) {
   Budget unlimited;
@@ -412,7 +411,6 @@ Result<Pattern> Pattern::compile(std::string_view text, Budget& budget) {
   const std::string spelled = rename_unicode_classes(translated);
   if (!pay_for_syntax(spelled, budget)) return too_expensive(budget);
   Pattern out;
-  out.extended_ = spelled != translated;
   const Result<void> compiled = out.compile_re2(text, spelled, budget);
   if (budget.exhausted()) return too_expensive(budget);
   if (compiled) return out;
@@ -444,7 +442,6 @@ Result<void> Pattern::compile_automaton(std::string_view text, const std::string
   }
   pay(budget, kInstructionPrice, automaton.value().states());
   automaton_ = std::make_unique<Automaton>(std::move(automaton).value());
-  extended_ = true;
   return ok();
 }
 

@@ -38,8 +38,6 @@ class Pattern {
   std::optional<bool> found_in(std::string_view text, Budget& budget) const;
   // Always answers. Only for patterns that do not come from a client.
   bool found_without_limit(std::string_view text) const;
-  // Whether the pattern needs Automaton or a name of a Unicode class that RE2 does not know.
-  bool is_extended() const;
   // Returns the most memory that the pattern may use, so that callers can limit the total.
   std::size_t memory() const;
 
@@ -54,7 +52,6 @@ class Pattern {
   std::unique_ptr<Impl> impl_;
   std::unique_ptr<Automaton> automaton_;
   std::size_t memory_ = 0;
-  bool extended_ = false;
 };
 
 }  // namespace narad::jsonschema

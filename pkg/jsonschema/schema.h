@@ -92,8 +92,6 @@ class Schema {
   // afterwards, the rejection says nothing about the document.
   std::optional<Rejection> rejection(std::string document, Budget& budget) const;
 
-  // Whether the schema is of draft 4 or 6, or has a pattern that RE2 cannot match by itself.
-  bool uses_extended_syntax() const;
   bool is_compiled_from(std::string_view text, Mode mode) const;
   // Returns an estimate of the memory that the schema holds, without RE2's caches of states.
   std::uint64_t memory_bytes() const;

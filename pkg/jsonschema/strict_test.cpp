@@ -176,11 +176,10 @@ TEST(JsonSchemaPattern, PatternsOfPydanticAndZod_MatchAsInTheirTools) {
   for (const auto& c : cases) {
     const auto pattern = Pattern::compile(c.pattern);
     ASSERT_TRUE(pattern) << pattern.error().text();
-    EXPECT_TRUE(pattern.value().is_extended()) << c.pattern;
     for (const auto& text : c.good) EXPECT_EQ(pattern.value().found_in(text), true) << text;
     for (const auto& text : c.bad) EXPECT_EQ(pattern.value().found_in(text), false) << text;
   }
-  EXPECT_FALSE(Pattern::compile(R"(^\p{L}+[(?=]$)").value().is_extended());
+  EXPECT_TRUE(Pattern::compile(R"(^\p{L}+[(?=]$)"));
   for (const char* bad :
        {"(?=a))", "(?=a)[a", "(?=a)**", "(?=a)(b)\\1", "(?=a)\\", "(?i)(?=a)", "(?=a)b{2,1}",
         "(?=a)b{1001}", "(?=a)((){1000}){1000}", "\\p{Emoji}", "\\p{L", "(?=a)(?P<n"}) {

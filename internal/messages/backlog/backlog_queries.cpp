@@ -5,7 +5,6 @@
 #include <set>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
 #include "pkg/async/timeout.h"
@@ -177,10 +176,8 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
   }
   const wire::BacklogQuery query{topics.front()->topic.name, topics.back()->topic.name};
   // Any member may have consumers.
-  const bool with_consumers = metastore_.view()->feature_level >= kOneMessageFeatureLevel;
   std::set<std::string> asked = owners;
-  if (with_consumers)
-    metastore_.view()->members.for_each([&](const auto& member) { asked.insert(member->id); });
+  metastore_.view()->members.for_each([&](const auto& member) { asked.insert(member->id); });
   auto asking =
       all_.ask({asked.begin(), asked.end()}, kDeadline,
                [this, query](std::string node, Nanos) { return call(std::move(node), query); });
@@ -191,15 +188,14 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
   }
   const bool all_answered =
       std::ranges::all_of(reports, [](const auto& item) { return item.second.has_value(); });
-  summary.has_all_consumers = with_consumers && all_answered;
+  summary.has_all_consumers = all_answered;
   const bool is_cut_off = !all_answered && !metastore_.caught_up();
   const metastore::ViewPtr view = metastore_.view();
   for (const auto& topic : topics) {
     summary.topics.push_back(add_up(reports, *topic, is_cut_off));
-    if (const metastore::TopicRow* parent = view->topics.find(topic->topic.parent);
-        parent != nullptr && view->feature_level >= kTrueCountsFeatureLevel)
+    if (const metastore::TopicRow* parent = view->topics.find(topic->topic.parent))
       summary.topics.back().in_parent = count_in_parent(reports, topic->topic, *parent);
-    if (with_consumers) summary.topics.back().consumers = count_consumers(reports, topic->topic);
+    summary.topics.back().consumers = count_consumers(reports, topic->topic);
   }
   co_return summary;
 }
@@ -215,9 +211,6 @@ Task<Result<wire::BacklogReport>> BacklogQueries::call(std::string node, wire::B
   const metastore::Member* member = view->members.find(node);
   if (peers_ == nullptr || member == nullptr || member->status != metastore::MemberStatus::alive) {
     co_return Error(Errc::unavailable, "the node is dead");
-  }
-  if (std::max(view->feature_level, member->feature_level) < kClientsFeatureLevel) {
-    co_return Error(Errc::unavailable, "the node runs a release that does not report its backlog");
   }
   peer::Call request(http::Method::post, "/peer/v1/backlog", wire::encode(query));
   NARAD_CO_TRY(
@@ -255,8 +248,7 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
       if (!row.used || row.owner_node != node_id_) continue;
       const auto found = tracker_.find({name, PartitionId(p)}, row);
       if (!found) {
-        if (const HeldSpace held = tracker_.held({name, PartitionId(p)});
-            held.bytes > 0 && view->feature_level >= kStragglersFeatureLevel)
+        if (const HeldSpace held = tracker_.held({name, PartitionId(p)}); held.bytes > 0)
           own.uncounted.push_back(
               {.partition = PartitionId(p), .size_bytes = held.bytes, .held = held});
         continue;
@@ -275,8 +267,7 @@ wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) cons
     }
     for (const ConsumerTable::Key key : consumers_.keys_of(env_.clock.mono(), own.incarnation))
       own.consumers.push_back(static_cast<std::uint32_t>(key >> 32));
-    if (const std::string& parent = topic->topic.parent;
-        !parent.empty() && lags_ && view->feature_level >= kTrueCountsFeatureLevel) {
+    if (const std::string& parent = topic->topic.parent; !parent.empty() && lags_) {
       if (!lags.contains(parent)) lags[parent] = lags_(parent);
       own.in_parent = uncopied_to(topic->topic, lags[parent]);
     }

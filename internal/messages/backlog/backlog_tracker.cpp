@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/storage/partition_log/stand_in_index.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
@@ -312,12 +311,10 @@ std::optional<BacklogTracker::Read> BacklogTracker::prepare_read(const TopicPart
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRow* topic = view->topics.find(id.topic);
   if (topic == nullptr) return std::nullopt;
-  const Counting how{
-      .setback = partitions_.clock_setback(),
-      .max_deliveries = topic->topic.max_deliveries,
-      .ordered = topic->topic.ordering.ordered,
-      .leaves_stragglers = topic->topic.freed_after_ms() &&
-                           metastore_.view()->feature_level >= kStragglersFeatureLevel};
+  const Counting how{.setback = partitions_.clock_setback(),
+                     .max_deliveries = topic->topic.max_deliveries,
+                     .ordered = topic->topic.ordering.ordered,
+                     .leaves_stragglers = topic->topic.freed_after_ms().has_value()};
   return Read{id, entry.row, datadir::partition_path(*disk, id), entry.start, entry.changes, how};
 }
 

@@ -4,7 +4,6 @@
 #include <set>
 #include <tuple>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
 #include "internal/messages/backlog/backlog_tracker.h"
@@ -78,7 +77,7 @@ Task<messages::ConsumerList> ConsumerQueries::list(Incarnation topic) {
   out.truncated = limit_list(out.consumers) || out.truncated;
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRowPtr row = topic_with(*view, topic);
-  if (!row || view->feature_level < kTrueCountsFeatureLevel) co_return out;
+  if (!row) co_return out;
   for (std::uint32_t p = 0; p < row->assignments.size(); ++p) {
     const Assignment& assignment = row->assignments[p];
     if (assignment.used && !counted.contains({assignment.owner_node, p}))
@@ -116,15 +115,14 @@ wire::ConsumerReport ConsumerQueries::report(Incarnation topic) const {
   const Nanos now = env_.clock.mono();
   std::vector<SeenConsumer> all = table_.of(now, topic);
   const metastore::ViewPtr view = metastore_.view();
-  const metastore::TopicRowPtr row =
-      view->feature_level >= kCausesFeatureLevel ? topic_with(*view, topic) : nullptr;
+  const metastore::TopicRowPtr row = topic_with(*view, topic);
   std::vector<std::uint32_t> counted;
   for (std::uint32_t p = 0; row && p < row->assignments.size(); ++p) {
     if (row->assignments[p].owner_node != node_id_) continue;
     auto holders = tracker_.holders({row->topic.name, PartitionId(p)}, row->assignments[p]);
     if (!holders) continue;
     std::ranges::move(*holders, std::back_inserter(all));
-    if (view->feature_level >= kTrueCountsFeatureLevel) counted.push_back(p);
+    counted.push_back(p);
   }
   all = merge_sightings(std::move(all));
   const bool truncated = limit_list(all) || table_.is_incomplete(now, topic);

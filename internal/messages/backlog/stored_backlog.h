@@ -68,7 +68,7 @@ struct Counting {
   ClockSetback setback = {};
   std::uint32_t max_deliveries = 0;
   bool ordered = false;
-  bool leaves_stragglers = false;  // by the topic's settings and the feature level
+  bool leaves_stragglers = false;  // by the topic's settings
 };
 
 enum class Tail : std::uint8_t {

@@ -5,7 +5,6 @@
 #include <numeric>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -395,9 +394,6 @@ Task<std::vector<Result<void>>> Broker::settle_at(std::string owner, std::string
     co_return co_await local_.settle(std::move(topic), incarnation, std::move(handles), how);
   }
   const std::size_t count = handles.size();
-  if (how.mode == SettleMode::release && local_.feature_level() < kClientsFeatureLevel) {
-    how.mode = SettleMode::nack;
-  }
   const bool ends_leases = how.mode != SettleMode::extend;
   wire::SettleCall call{topic, incarnation, std::move(how), std::move(handles)};
   auto asked = remote_->settle(owner, std::move(call));
@@ -448,8 +444,6 @@ Task<Result<CommitOutcome>> Broker::commit(TopicPartition partition, CommitBatch
   NARAD_CO_TRY(auto topic, row(partition.topic, batch.incarnation));
   NARAD_CO_TRY(std::string owner, owner_of(*topic, partition.partition));
   PossibleDuplicates duplicates(on_duplicates_, topic->topic, batch);
-  // An owner of an earlier release would refuse a commit that names its step.
-  if (view()->feature_level < kStragglersFeatureLevel) batch.step = CommitStep::produce;
   // A replicated partition that cannot commit says so or fails over, so a late answer means load.
   const Nanos usual_deadline = topic->topic.replication_factor > 1 ? 60s : 10s;
   const auto send = [&] {

@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "internal/core/model/disks/store_errors.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/broker.h"
 #include "pkg/base/text.h"
 
@@ -382,21 +381,18 @@ Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
                          request.incarnation,
                          request.partition,
                          request.max,
-                         0,
+                         std::min(answer_bytes_max(request.bytes_max), answer_sizes_.limit(owner)),
                          request.visibility,
                          request.attempt,
                          id,
                          request.takes_exhausted,
                          request.fair,
                          request.fair == FairTerms::probe() ? nullptr : request.holder};
-  if (local_.feature_level() >= kClientsFeatureLevel)
-    call.bytes_max = std::min(answer_bytes_max(request.bytes_max), answer_sizes_.limit(owner));
-  if (request.attempt.repeats && local_.feature_level() >= kPlannedWorkFeatureLevel)
+  if (request.attempt.repeats)
     call.owned = partitions_by_owner(row(request.topic, request.incarnation))[owner];
   const Nanos began = env_.clock.mono();
   const RaftIndex applied = view()->applied;
-  // A call that cannot be revoked must not be cut short.
-  const bool is_brief = id != 0 && !slow_owners_.contains(owner);
+  const bool is_brief = !slow_owners_.contains(owner);
   auto asked = remote_->consume(owner, std::move(call), is_brief ? kFirstAskDeadline : kAskDeadline,
                                 failed, request.limits, state);
   Result<Messages> found = Messages();
@@ -409,7 +405,7 @@ Task<Result<Broker::Messages>> Broker::call_owner(const std::string& owner,
   }
   const Nanos took = env_.clock.mono() - began;
   // The owner gives up a moment before this node does.
-  if (id != 0 && took >= kFirstAskDeadline - 10ms) {
+  if (took >= kFirstAskDeadline - 10ms) {
     slow_owners_.insert(owner);
   } else if (found) {
     slow_owners_.erase(owner);

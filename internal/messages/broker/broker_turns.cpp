@@ -4,7 +4,6 @@
 #include <iterator>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/broker.h"
 #include "pkg/async/concurrent_tasks.h"
 
@@ -91,13 +90,11 @@ Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicR
   sources.push_back({id_of(node_id_), here.best});
   // A slow owner keeps its turn, and the batch ends short. Others would fill it with worse ranks.
   Deadline until = Deadline::after(env_, OwnerTurns::kRankedFillTime);
-  const bool leaves_rule = local_.feature_level() < kSpareTurnsFeatureLevel;
   for (std::size_t calls = 0; calls < 3 * (sources.size() + kLastPriority); ++calls) {
     if (!found.empty() && until.passed(env_)) break;
     std::optional<ConsumeRequest> rest = rest_of(request, found);
     if (!rest) break;
-    const auto turn =
-        turns_of(request).fair.choose(sources, {{}, request.max, rest->max, leaves_rule});
+    const auto turn = turns_of(request).fair.choose(sources, {{}, request.max, rest->max});
     if (!turn) break;
     rest->max = turn->max;
     rest->fair = turn->terms;

@@ -13,14 +13,13 @@ namespace {
 
 constexpr Nanos kFindCarriedTimeMax = std::chrono::seconds(3);
 constexpr std::uint32_t kCopiesReadRecords = 1000;
-constexpr std::size_t kCopiesReadBytes = 1U << 20U;
 
 Error search_not_ended() {
   return Error(Errc::unavailable, "the search for the message has not ended yet; try again");
 }
 
-storage::CarryState& carry_state_of(Env& env, const storage::Pin& pin) {
-  if (!pin->carry) pin->carry = std::make_shared<storage::CarryState>(env);
+storage::CarryState& carry_state_of(const storage::Pin& pin) {
+  if (!pin->carry) pin->carry = std::make_shared<storage::CarryState>();
   return *pin->carry;
 }
 
@@ -94,46 +93,10 @@ bool may_have_carried(const Topic& topic, const storage::Pin& pin) {
          (topic.freed_after_ms() || pin->carry || pin->log->freed_below() > Offset(0));
 }
 
-Task<Mutex::Guard> hold_offsets(Env& env, const Topic& topic, const storage::Pin& pin) {
-  if (!pin->carry && (!topic.freed_after_ms() || topic.ordering.deduplicates()))
-    co_return Mutex::Guard();
-  co_return co_await carry_state_of(env, pin).lock.lock();
-}
-
-Task<Result<std::vector<CarriedCopy>>> read_copies(const storage::Pin& pin,
-                                                   delivery::OffsetRun range) {
-  std::vector<CarriedCopy> copies;
-  Partition& log = *pin->log;
-  for (range.end = std::min(range.end, log.hwm());
-       std::max(range.begin, log.oldest()) < range.end;) {
-    NARAD_CO_TRY(const ReadBatch batch, co_await log.read(std::max(range.begin, log.oldest()),
-                                                          kCopiesReadRecords, kCopiesReadBytes));
-    for (const StoredRecord& record : batch.records) {
-      if (const auto carried = carried_from(record.attributes);
-          carried && record.offset < range.end) {
-        copies.push_back({carried->offset, record.offset, record.id,
-                          due_time(record.attributes, log.committed_at(record))});
-      }
-    }
-    range.begin = batch.next;
-  }
-  co_return copies;
-}
-
-void remember_copies(const storage::Pin& pin, const std::vector<CarriedCopy>& copies) {
-  storage::CarryState& state = *pin->carry;
-  if (state.copies.size() > 2 * state.copies_after_pruning) {
-    const Offset frontier = pin->delivery->stats().frontier;
-    absl::erase_if(state.copies, [&](const auto& copy) { return copy.first.second < frontier; });
-    state.copies_after_pruning = state.copies.size();
-  }
-  for (const CarriedCopy& copy : copies) state.copies[{copy.first, copy.offset}] = copy.id;
-}
-
 Task<Result<PeekPage>> find_carried(Env& env, const storage::Pin& pin, MessageId id,
                                     std::vector<Offset> offsets, Turns& turns) {
   const Deadline until = Deadline::after(env, kFindCarriedTimeMax);
-  const storage::CarryState& state = carry_state_of(env, pin);
+  const storage::CarryState& state = carry_state_of(pin);
   NARAD_CO_TRY(co_await list_copies_of(env, pin, id, turns, until));
   std::set<Offset> places(offsets.begin(), offsets.end());
   for (const Offset first : offsets) add_copies(state, id, {first, first.next()}, places);
@@ -149,10 +112,9 @@ Task<Result<PeekPage>> find_carried(Env& env, const storage::Pin& pin, MessageId
 Task<Result<std::optional<StoredRecord>>> find_copy(Env& env, const storage::Pin& pin,
                                                     ReceiptHandle handle, Turns& turns,
                                                     Deadline deadline) {
-  const storage::CarryState& state = carry_state_of(env, pin);
+  const storage::CarryState& state = carry_state_of(pin);
   NARAD_CO_TRY(co_await list_copies(env, pin, turns, deadline));
-  const auto again = state.carried_again.find(handle.offset);
-  const Offset first = again != state.carried_again.end() ? again->second : handle.offset;
+  const Offset first = handle.offset;
   auto last = state.copies.lower_bound({first.next(), Offset(0)});
   if (last == state.copies.begin() || (--last)->first.first != first) co_return std::nullopt;
   const Offset offset = last->first.second;

@@ -1,7 +1,9 @@
 #pragma once
-// Finds the copies that carries have made of a message. An owner remembers the copies that it
-// makes, and reads the unsettled records from before it opened the partition once. Runs on the
-// node's loop, and stores nothing. See docs/internals/freeing.md.
+// Finds the carried copies of a message. At feature level 13, an owner appended a delayed message
+// again and settled the original, so that its segment could be freed. Logs and buckets still hold
+// such copies, and a crash may have left both records unsettled. An owner reads the unsettled
+// records from before it opened the partition once. Runs on the node's loop, and stores nothing.
+// See docs/internals/freeing.md.
 #include <optional>
 #include <vector>
 
@@ -13,22 +15,6 @@ namespace narad::broker {
 
 // Whether messages may have been carried, also under earlier settings.
 bool may_have_carried(const Topic& topic, const storage::Pin& pin);
-
-// Keeps the unsettled messages at their offsets while the result exists. It holds nothing if the
-// topic's messages are never carried.
-Task<Mutex::Guard> hold_offsets(Env& env, const Topic& topic, const storage::Pin& pin);
-
-struct CarriedCopy {
-  Offset first{0};  // of its first original
-  Offset offset{0};
-  MessageId id;
-  std::optional<UnixMillis> due;
-};
-// Returns the committed copies in the range, settled or not. Errors: those of a read.
-Task<Result<std::vector<CarriedCopy>>> read_copies(const storage::Pin& pin,
-                                                   delivery::OffsetRun range);
-// Call for the copies of a carry before their originals are settled. REQUIRES: pin->carry.
-void remember_copies(const storage::Pin& pin, const std::vector<CarriedCopy>& copies);
 
 // These two fail with the errors of a read, and with unavailable if they have not read enough
 // within a few seconds, or by the deadline. The next call then goes on.

@@ -14,7 +14,7 @@ using Kind = ConsumeCore::Step::Kind;
 constexpr Time kRepoll = std::chrono::seconds(5);
 // The same if nothing is going to announce the messages.
 constexpr Time kRepollUnannounced = std::chrono::seconds(1);
-// The same during a fetch, whose end an owner of release 0.13.0 or before does not announce.
+// The same during a fetch, for which a consume waits too briefly to do without that notification.
 constexpr Time kRepollFetching = std::chrono::milliseconds(100);
 
 ConsumeCore::Step shortened_to(ConsumeCore::Step step, Time until) {

@@ -89,10 +89,8 @@ std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources
   FairOffer all;
   for (const Source& source : sources) add_offer(all, source.offer);
   const std::optional<FairRank> best = all.next();
-  if (!best || (*best > request.terms.worst && !request.terms.is_spare())) return std::nullopt;
-  std::optional<Turn> turn = request.leaves_rule_to_sources
-                                 ? leave_rule_to(sources, *best, request)
-                                 : apply_rule(sources, all, *best, request);
+  if (!best || *best > request.terms.worst) return std::nullopt;
+  std::optional<Turn> turn = apply_rule(sources, all, *best, request);
   if (turn) turn->counts = true;
   return turn;
 }
@@ -106,11 +104,7 @@ std::optional<FairTurns::Turn> FairTurns::apply_rule(std::span<const Source> sou
   const std::uint32_t spare = lines_[priority].among_keys.take(max);
   const FairRank worst = overtakes ? FairTerms().worst : request.terms.worst;
   std::optional<Turn> turn;
-  if (request.terms.is_spare() && !overtakes) {
-    // The caller's leader may have a better priority, which any lease here overtakes.
-    const std::uint32_t leases = worst.priority < priority ? 0 : std::min(best, worst).leases;
-    turn = spare_turn(sources, {{priority, leases}, FairTerms::Turn::spare}, max);
-  } else if (spare > 0 && line.keys > 1) {
+  if (spare > 0 && line.keys > 1) {
     turn = spare_turn(sources, {{priority, line.leases}, FairTerms::Turn::spare, overtakes}, spare);
   }
   const FairTerms terms{std::min(worst, {priority, UINT32_MAX}), FairTerms::Turn::leader,
@@ -121,16 +115,6 @@ std::optional<FairTurns::Turn> FairTurns::apply_rule(std::span<const Source> sou
   ++among_priorities_.leases;  // concurrent requests must not wait for the response
   if (request.room == request.max) in_batch_ = 0;
   return turn;
-}
-
-// The spare turns visit every source, whatever priority it offers.
-std::optional<FairTurns::Turn> FairTurns::leave_rule_to(std::span<const Source> sources,
-                                                        FairRank best, const Request& request) {
-  std::optional<Turn> turn;
-  if (const std::uint32_t spare = lines_[best.priority].among_keys.take(request.room); spare > 0)
-    turn = spare_turn(sources, {best, FairTerms::Turn::own_spare}, spare);
-  if (turn) return turn;
-  return leader_turn(sources, {{{best.priority, UINT32_MAX}}, request.max, request.room});
 }
 
 FairTurns::Share FairTurns::choose_priority(const FairOffer& all, std::uint8_t leader,

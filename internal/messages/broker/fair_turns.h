@@ -28,8 +28,6 @@ class FairTurns {
     FairTerms terms;
     std::uint32_t max = 1;   // of the whole batch
     std::uint32_t room = 1;  // that is left in it
-    // The sources are owners below feature level 14, which offer only their best priority.
-    bool leaves_rule_to_sources = false;
   };
   struct Turn {
     std::uint32_t id = 0;
@@ -82,8 +80,6 @@ class FairTurns {
 
   std::optional<Turn> apply_rule(std::span<const Source> sources, const FairOffer& all,
                                  FairRank best, const Request& request);
-  std::optional<Turn> leave_rule_to(std::span<const Source> sources, FairRank best,
-                                    const Request& request);
   Share choose_priority(const FairOffer& all, std::uint8_t leader, const Request& request);
   void grant_spare_turn(const FairOffer& all, std::uint8_t leader);
   std::optional<Turn> leader_turn(std::span<const Source> sources, const Request& request);

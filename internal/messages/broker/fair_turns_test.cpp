@@ -222,16 +222,6 @@ TEST(FairTurns, RefusalOfAWorsePriority_LeavesTheSourceItsBetterOnes) {
   EXPECT_FALSE(FairTurns::Turn().offer_after(offer, offer, 0).next());
 }
 
-TEST(FairTurns, BelowLevel14_EverySourceGetsSpareTurnsAndAppliesTheRuleItself) {
-  const std::vector sources{fair_source(0, {1, 0}), fair_source(1, {5, 0})};
-  const FairTurns::Request old{.terms = {}, .leaves_rule_to_sources = true};
-  EXPECT_EQ(turns_of(sources, 30, old), "000000000a000000000b000000000a");
-  EXPECT_EQ(FairTurns().choose(sources, old).value().terms.turn, FairTerms::Turn::own);
-  const FairTurns::Request spare{{{1, 7}, FairTerms::Turn::own_spare}};
-  EXPECT_EQ(FairTurns().choose(std::span(sources).last(1), spare).value().terms,
-            (FairTerms{{5, 0}, FairTerms::Turn::spare}));
-}
-
 TEST(FairTurns, Batches_AreSharedByKeyAndNotBySource) {
   constexpr std::uint32_t kBatch = 100, kBatches = 100;
   for (const std::vector<std::uint32_t>& keys :

@@ -298,8 +298,7 @@ Result<void> LocalBroker::check_owns(const std::string& topic, Incarnation incar
 bool LocalBroker::is_attended(Incarnation topic) {
   const metastore::ViewPtr view = metastore_.view();
   const std::optional<Nanos> at = rotations_.of(*view, topic).attended_at;
-  return view->feature_level >= kFairQueueFeatureLevel && at &&
-         env_.clock.mono() - *at < kAttendedFor;
+  return at && env_.clock.mono() - *at < kAttendedFor;
 }
 
 Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume_from(TopicPartition id,
@@ -441,7 +440,7 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
   NARAD_CO_TRY(const auto target, row(id.topic, batch.incarnation));
   CommitRoom::Claim claim(room_, batch);
-  if (feature_level() >= kStragglersFeatureLevel && !claim.is_known_to_fit(*pin.shared())) {
+  if (!claim.is_known_to_fit(*pin.shared())) {
     NARAD_CO_TRY(co_await claim.measure(pin.shared(), target->topic.freed_after_ms().has_value()));
   }
   // Nothing may suspend until the batch is queued: a deletion waits only for queued batches.

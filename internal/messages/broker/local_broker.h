@@ -107,7 +107,6 @@ class LocalBroker {
   Task<Result<CommitOutcome>> commit(TopicPartition id, CommitBatch batch);
   // From now on, a small batch first waits as long as `delay` says, to share a write with others.
   void gather_commits(std::function<Nanos()> delay) { commit_delay_ = std::move(delay); }
-  std::uint64_t feature_level() const { return metastore_.view()->feature_level; }
 
   // ---- The partition as a queue (local_queue.cpp). Errors: not_found, not_owner, unavailable.
 
@@ -157,16 +156,6 @@ class LocalBroker {
   // Settles the records of the range that a child has got, and returns how far it has come within
   // a second. REQUIRES (proof): all cursors have passed the range, and no consumer needs it.
   Task<Result<Offset>> settle_copied(TopicPartition id, Incarnation incarnation, Copied copied);
-  struct Carried {
-    std::uint64_t records = 0;
-    std::uint64_t bytes = 0;
-    std::optional<Offset> obstacle = {};  // the unsettled record that cannot be carried
-  };
-  // Appends one batch of the oldest unsettled records below `end` again, and settles the originals.
-  // It takes only those that were never delivered and are not due soon. REQUIRES: the topic has no
-  // window, its children have those records, and no other carry of the partition is running. After
-  // a failure, run watch_failed_carry().
-  Task<Result<Carried>> carry(TopicPartition id, Incarnation incarnation, Offset end);
 
   // ---- Dead letters. A record is "exhausted" once its topic has max_deliveries, the record has
   // been delivered that often, and its last lease was nacked or has expired. Consumers no longer
@@ -247,12 +236,6 @@ class LocalBroker {
   // Reports the leases in its lists as stranded when it is destroyed, unless they are empty by
   // then.
   struct Unsent;
-
-  // These are in local_freeing.cpp.
-  // Commits the copies of CarryState::in_doubt, and settles those originals. A failure leaves them.
-  Task<Result<void>> commit_copies(const storage::Pin& pin, CommitBatch batch);
-  // Settles the carried copies, from `end` on, of records below `end`. Returns their number.
-  Task<Result<std::uint64_t>> purge_carried(const storage::Pin& pin, Offset end);
 
   // These are in local_settle.cpp.
   // Fails with not_owner if the next owner might not learn of a settlement.

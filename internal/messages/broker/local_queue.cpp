@@ -2,10 +2,8 @@
 // partition.
 #include "internal/core/model/messages/attributes.h"
 #include "internal/messages/broker/carried_copies.h"
-#include "internal/messages/broker/failed_carry.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
-#include "internal/storage/partitions/carry_state.h"
 #include "internal/storage/partitions/replicated_state.h"
 
 namespace narad::broker {
@@ -49,10 +47,8 @@ Task<Result<void>> await_journal(Env& env, const storage::Pin& pin) {
 Task<Result<void>> store_changes_of(Env& env, const storage::Pin& pin) {
   const std::uint64_t made = pin->delivery->changes_made();
   delivery::StoredLeases& leases = pin->delivery->stored_leases();
-  if (leases.is_extended()) {
-    NARAD_CO_TRY(co_await leases.commit(Deadline::after(env, kShareTimeout)));
-  }
-  if (!leases.is_extended() || leases.changes().size() >= delivery::StoredLeases::kChangesMax) {
+  NARAD_CO_TRY(co_await leases.commit(Deadline::after(env, kShareTimeout)));
+  if (leases.changes().size() >= delivery::StoredLeases::kChangesMax) {
     const auto role = pin->role;
     NARAD_CO_TRY(co_await storage::store_everything(*pin->delivery, role.get(), kShareTimeout));
   }
@@ -85,20 +81,9 @@ Task<Result<std::uint64_t>> LocalBroker::purge(wire::PurgeCall call) {
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   if (!call.end) co_return (*pin)->log->hwm().value();
   delivery::StoredLeases& leases = (*pin)->delivery->stored_leases();
-  if (call.forgets_ids && !leases.is_extended())
-    co_return Error(Errc::not_owner, "the owner has not applied the new feature level yet");
-  Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
-  const delivery::OffsetRun to_purge{Offset(0), *call.end};
-  NARAD_CO_TRY(co_await withdraw_copies(partitions_, *pin, to_purge));
-  NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   // Proof for settling messages that no consumer has had: a user has asked for that, and they were
   // committed under this ownership before the request was answered.
-  NARAD_CO_TRY(std::uint64_t purged, (*pin)->delivery->purge(*call.end));
-  if ((*pin)->carry) {
-    NARAD_CO_TRY(const std::uint64_t copies, co_await purge_carried(*pin, *call.end));
-    purged += copies;
-  }
-  offsets_held.release();
+  NARAD_CO_TRY(const std::uint64_t purged, (*pin)->delivery->purge(*call.end));
   if (call.forgets_ids) {
     leases.mark_window({std::min(*call.end, (*pin)->log->hwm())});
     NARAD_CO_TRY(co_await leases.commit(Deadline::after(env_, kShareTimeout)));
@@ -119,7 +104,6 @@ Task<Result<wire::DiscardProgress>> LocalBroker::discard(wire::DiscardCall call)
   if (!call.dry_run) {
     NARAD_CO_TRY(co_await await_journal(env_, *pin));
   }
-  Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
   const PeekRange range{.from = call.from,
                         .records_max = kSearchIdsMax,
                         .state = call.state,
@@ -135,9 +119,6 @@ Task<Result<wire::DiscardProgress>> LocalBroker::discard(wire::DiscardCall call)
                                  *call.end};
   if (call.dry_run) co_return progress;
   if (!change.offsets.empty()) {
-    const delivery::OffsetRun run{change.offsets.front(), change.offsets.back().next()};
-    NARAD_CO_TRY(co_await withdraw_copies(partitions_, *pin, run));
-    NARAD_CO_TRY(check(purpose, *topic, *pin));
     // Consumers have gone on during the search.
     std::erase_if(change.offsets, [&](Offset offset) {
       return call.state && delivery.is_leased(offset) != (call.state == MessageState::leased);
@@ -146,7 +127,6 @@ Task<Result<wire::DiscardProgress>> LocalBroker::discard(wire::DiscardCall call)
     // has given, and were committed under this ownership before the request was answered.
     NARAD_CO_TRY(progress.records, delivery.change(change));
   }
-  offsets_held.release();
   // An earlier call may have settled the records, and failed to store that.
   if (delivery.has_unconfirmed_changes()) {
     NARAD_CO_TRY(co_await store_changes_of(env_, *pin));
@@ -160,18 +140,12 @@ Task<Result<PeekPage>> LocalBroker::search(wire::SearchCall call, bool to_settle
   const auto& [topic, pin] = queue;
   if (!pin) co_return PeekPage();
   NARAD_CO_TRY(check(to_settle ? Purpose::change : Purpose::inspect, *topic, *pin));
-  const auto carries = [&open = *pin] { return open->carry ? open->carry->carries : 0; };
-  const std::uint64_t carries_before = carries();
-  const Offset hwm = (*pin)->log->hwm();
   const IdSearch& search = call.search;
   auto page = co_await (*pin)->delivery->search(search, search_turns_);
   if (page && page.value().records.empty() && search.ids.size() == 1 &&
       search.end == search.from.next() && may_have_carried(topic->topic, *pin)) {
-    const Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
     std::vector<Offset> named{search.from};
     page = co_await find_carried(env_, *pin, search.ids.front(), std::move(named), search_turns_);
-  } else if (page && !page.value().next && carries() != carries_before && hwm < search.end) {
-    page.value().next = hwm;  // a message may have moved from ahead of the search to beyond its end
   }
   if (!page && !check(Purpose::settle, *topic, *pin)) co_return storage::changing_owner();
   // A message must not be reported as gone while a crash could undo its deletion.
@@ -187,7 +161,6 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
   const auto& [topic, pin] = queue;
   if (!pin) co_return storage::changing_owner();
   NARAD_CO_TRY(co_await await_journal(env_, *pin));
-  Mutex::Guard offsets_held = co_await hold_offsets(env_, topic->topic, *pin);
   std::vector<Offset>& offsets = call.change.offsets;
   std::vector<Offset> named = std::exchange(offsets, {});
   std::size_t never_carried = 0;
@@ -208,8 +181,9 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
       ++never_carried;
     offset = first_offset(record.attributes, offset);
   }
-  // A record that is settled or gone may have been carried since the caller has found it. One that
-  // has waited may stand beside its copy or its original, if an owner has failed during a carry.
+  // A record that is settled or gone may have been carried since a user has noted its offset. One
+  // that has waited may stand beside its copy or its original, if an owner has failed during a
+  // carry.
   if (never_carried < named.size() && may_have_carried(topic->topic, *pin)) {
     NARAD_CO_TRY(const PeekPage same,
                  co_await find_carried(env_, *pin, call.change.id, named, search_turns_));
@@ -218,13 +192,8 @@ Task<Result<std::uint64_t>> LocalBroker::change(wire::ChangeCall call) {
         offsets.push_back(found.record.offset);
     }
   }
-  for (const Offset offset : offsets) {
-    const delivery::OffsetRun one{offset, offset.next()};
-    NARAD_CO_TRY(co_await withdraw_copies(partitions_, *pin, one));
-  }
   NARAD_CO_TRY(check(Purpose::change, *topic, *pin));
   NARAD_CO_TRY(const std::uint64_t changed, (*pin)->delivery->change(call.change));
-  offsets_held.release();
   NARAD_CO_TRY(co_await store_changes_of(env_, *pin));
   co_return changed;
 }

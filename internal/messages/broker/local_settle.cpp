@@ -3,7 +3,6 @@
 #include <map>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/messages/attributes.h"
 #include "internal/core/model/queues/key_scan.h"
 #include "internal/messages/broker/carried_copies.h"
@@ -94,8 +93,7 @@ Result<void> LocalBroker::check_settling(const metastore::TopicRow& row,
                                          const storage::Pin& pin) const {
   delivery::StoredLeases& leases = pin->delivery->stored_leases();
   // A freeze lists the leases for the next owner once it has waited for them.
-  const bool is_listed =
-      leases.is_ordered() || (leases.is_extended() && !pin->delivery->waits_for_leases());
+  const bool is_listed = leases.is_ordered() || !pin->delivery->waits_for_leases();
   return check(is_listed ? Purpose::settle_stored : Purpose::settle, row, pin);
 }
 
@@ -112,10 +110,7 @@ Task<std::vector<Result<void>>> LocalBroker::settle(std::string topic, Incarnati
     return handle.partition.value() >= assignments.size() ||
            !assignments[handle.partition.value()].used;
   };
-  if (found &&
-      (found.value()->topic.ordering.ordered || found.value()->topic.replicated() ||
-       feature_level() >= kMachineFaultsFeatureLevel) &&
-      std::ranges::any_of(handles, seems_unused)) {
+  if (found && std::ranges::any_of(handles, seems_unused)) {
     const auto current = co_await metastore_.barrier(delivery::kLeaseCommitTimeout);
     found = current ? row(topic, incarnation) : current.error().with_code(Errc::unavailable);
   }
@@ -202,7 +197,6 @@ Task<Result<void>> LocalBroker::confirm_by_followers(const metastore::TopicRow& 
                                                      TopicPartition id, Deadline deadline) {
   NARAD_CO_TRY(const auto opened, co_await open_for(Purpose::settle, row, id));
   delivery::StoredLeases& stored = (*opened)->delivery->stored_leases();
-  if (!stored.is_extended()) co_return Error(Errc::unavailable, "it cannot reach a leader");
   NARAD_CO_TRY(co_await stored.journal().ready(deadline));
   NARAD_CO_TRY(check_settling(row, *opened));
   stored.journal().entry();
@@ -266,8 +260,6 @@ Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, cons
                                             Nanos visibility) {
   const auto read = co_await pin->log->read(handle.offset, 1, 0);
   if (!read && read.error().code() == Errc::gone) co_return lease_lost();
-  // A running carry would leave a copy of the acked record.
-  if (pin->carry && mode == SettleMode::ack) (void)co_await hold_offsets(env_, row.topic, pin);
   Result<bool> is_at_limit = false;
   if (mode == SettleMode::extend && read && !read.value().records.empty()) {
     const StoredRecord& record = read.value().records.front();
@@ -291,7 +283,6 @@ Task<Result<void>> LocalBroker::ack_carried(const metastore::TopicRow& row, cons
                                             ReceiptHandle handle, Deadline deadline) {
   if (deadline.passed(env_))
     co_return Error(Errc::unavailable, "the search for the message has not begun yet; try again");
-  const Mutex::Guard offsets_held = co_await hold_offsets(env_, row.topic, pin);
   auto read = co_await pin->log->read(handle.offset, 1, 0);
   if (!read && read.error().code() != Errc::gone) co_return read.error();
   std::optional<StoredRecord> record;

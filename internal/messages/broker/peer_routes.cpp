@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
 #include "internal/messages/formats/backup_json.h"
@@ -46,14 +45,11 @@ Task<http::Response> consume(LocalBroker* local, http::Request request) {
   if (!found) co_return refuse(found.error(), unavailable);
   std::vector<wire::LeasedRecord> records;
   records.reserve(found.value().size());
-  const bool with_counts = local->feature_level() >= kClientsFeatureLevel;
   for (auto& m : found.value()) {
-    records.push_back({m.handle, std::move(m.record), with_counts ? m.delivery_count : 0,
-                       c.id != 0 ? m.uncounted_receives : 0});
+    records.push_back({m.handle, std::move(m.record), m.delivery_count, m.uncounted_receives});
   }
   wire::OwnerState state{local->is_attended(c.incarnation)};
-  if (c.id != 0 && !c.partition) state.offer = local->fair_offer(c.topic, c.incarnation);
-  state.has_all_lines = state.offer && local->feature_level() >= kSpareTurnsFeatureLevel;
+  if (!c.partition) state.offer = local->fair_offer(c.topic, c.incarnation);
   co_return answer(wire::encode(records, limits, state));
 }
 
@@ -64,11 +60,6 @@ Task<http::Response> settle(LocalBroker* local, http::Request request) {
 
   auto outcomes = co_await local->settle(std::move(c.topic), c.incarnation, std::move(c.handles),
                                          std::move(c.how));
-  if (local->feature_level() < kClientsFeatureLevel) {
-    for (Result<void>& outcome : outcomes) {
-      if (!outcome && is_already_acked(outcome.error())) outcome = lease_lost();
-    }
-  }
   co_return answer(wire::encode(outcomes));
 }
 
@@ -98,11 +89,7 @@ Task<http::Response> stats(LocalBroker* local, http::Request request) {
   for (const auto& s : found.value()) {
     out.push_back({s.index, s.segments, s.oldest_offset, s.next_offset, s.high_watermark,
                    s.size_bytes, s.oldest_segment_at_s});
-    if (c.with_consumers) out.back().consumers = s.consumers;
-    // An older node could not read that the counts are incomplete.
-    if (auto& counts = out.back().consumers;
-        counts && local->feature_level() < kTrueCountsFeatureLevel)
-      counts->complete = true;
+    out.back().consumers = s.consumers;
     out.back().commits_wait = s.commits_wait;
     out.back().upload_lag_bytes = s.upload_lag_bytes;
     out.back().upload_lag_ms = s.upload_lag_ms;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "internal/core/model/feature_level.h"
-
 namespace narad::broker {
 namespace {
 
@@ -37,7 +35,6 @@ Task<void> Revoker::stop() {
 }
 
 std::uint64_t Revoker::next_call() {
-  if (local_.feature_level() < kMachineFaultsFeatureLevel) return 0;
   if (last_call_ == 0) last_call_ = (env_.random.next() >> 2U) + delivery::kUnnamedCall;
   return ++last_call_;
 }
@@ -51,7 +48,7 @@ void Revoker::revoke_call(const ConsumeRequest& request, const std::string& call
                           std::uint64_t call, RaftIndex since) {
   const TopicId topic{request.topic, request.incarnation};
   const metastore::TopicRowPtr row = row_of(topic);
-  if (!row || call == 0) return;
+  if (!row) return;
   topics_[topic].add_call(*row, callee, call, since, env_.clock.mono());
   wake();
 }
@@ -131,16 +128,7 @@ Task<void> Revoker::ask(TopicId topic, std::string node) {
 
 Task<Result<Revoker::Outcomes>> Revoker::send(std::string node, wire::RevokeCall call) {
   if (node == node_id_ || remote_ == nullptr) co_return co_await local_.revoke(std::move(call));
-  const std::uint64_t level = local_.feature_level();
-  if (level >= kMachineFaultsFeatureLevel)
-    co_return co_await remote_->revoke(std::move(node), std::move(call));
-  const SettleMode mode = level < kClientsFeatureLevel ? SettleMode::nack : SettleMode::release;
-  wire::SettleCall release{call.topic, call.incarnation, mode, call.handles};
-  NARAD_CO_TRY(const Outcomes released,
-               co_await remote_->settle(std::move(node), std::move(release)));
-  const auto failed = std::ranges::find_if(
-      released, [](const Result<void>& r) { return !r && r.error().code() != Errc::gone; });
-  co_return Outcomes(call.partitions.size(), failed == released.end() ? ok() : *failed);
+  co_return co_await remote_->revoke(std::move(node), std::move(call));
 }
 
 }  // namespace narad::broker

@@ -19,7 +19,7 @@ class Revoker {
   // Waits briefly for the pending revocations.
   Task<void> stop();
 
-  // Returns the id for a consume call, or 0 below feature level 13.
+  // Returns the id for a consume call.
   std::uint64_t next_call();
   // See Revocations::add_call().
   void revoke_call(const ConsumeRequest& request, const std::string& callee, std::uint64_t call,

@@ -94,7 +94,6 @@ Task<Result<Broker::PartitionStats>> Broker::gather_stats(std::string topic,
     std::vector<ConcurrentTasks::Slot<Result<PartitionStats>>> answers;
     for (auto& [owner, partitions] : by_owner) {
       wire::StatsCall call{topic, found->topic.incarnation, std::move(partitions)};
-      call.with_consumers = state->feature_level >= kClientsFeatureLevel;
       answers.push_back(calls.add(stats_at(owner, std::move(call), timeout)));
     }
     co_await calls.run();

@@ -192,20 +192,16 @@ Task<Result<void>> Service::move_taken(Source source, std::vector<broker::Leased
   std::vector<StoredRecord> records;
   for (broker::LeasedMessage& message : taken) {
     commits->handles.emplace(message.record.offset, message.handle);
-    if (local_.feature_level() >= kQueueFeatureLevel) {
-      const Source& from = commits->source;
-      make_dead_letter(message.record,
-                       {.topic = from.id.topic,
-                        .incarnation = from.incarnation,
-                        .partition = from.id.partition,
-                        .rejected = message.rejection.has_value(),
-                        .detail = message.rejection > "" ? *message.rejection : message.nack_reason,
-                        .deliveries = message.delivery_count,
-                        .uncounted_receives = local_.feature_level() >= kMachineFaultsFeatureLevel
-                                                  ? message.uncounted_receives
-                                                  : 0},
-                       target.deduplicates);
-    }
+    const Source& from = commits->source;
+    make_dead_letter(message.record,
+                     {.topic = from.id.topic,
+                      .incarnation = from.incarnation,
+                      .partition = from.id.partition,
+                      .rejected = message.rejection.has_value(),
+                      .detail = message.rejection > "" ? *message.rejection : message.nack_reason,
+                      .deliveries = message.delivery_count,
+                      .uncounted_receives = message.uncounted_receives},
+                     target.deduplicates);
     records.push_back(std::move(message.record));
   }
   if (!target.deduplicates) target.away = partitions_away(target);

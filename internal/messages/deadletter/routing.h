@@ -28,7 +28,7 @@ Result<Target> target_of(const metastore::State& state, const std::string& sourc
                          Incarnation incarnation);
 
 // Turns the record into its dead letter, which keeps its id and headers and says where it is from.
-// `origin` needs no offset and no time. Needs feature level 10.
+// `origin` needs no offset and no time.
 // `deduplicated` says that the dead-letter topic has a window.
 void make_dead_letter(StoredRecord& record, DeadLetterOrigin origin, bool deduplicated = false);
 

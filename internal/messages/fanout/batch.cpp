@@ -58,15 +58,13 @@ bool Batch::add(StoredRecord record, const CursorSpec& cursor, BatchLimits limit
   message->accepted_at = now;
   message->payload = std::move(record.payload);
   const PartitionId from = cursor.parent.id.partition;
-  const bool stores_ids = feature_level_ >= kQueueFeatureLevel;
-  message->id = stores_ids ? record.id_at(cursor.parent.ownership.incarnation, from) : record.id;
+  message->id = record.id_at(cursor.parent.ownership.incarnation, from);
   message->attributes =
       cursor.deduplicated
           ? attributes_of_copy(record.attributes,
                                record.place_id(cursor.parent.ownership.incarnation, from))
           : std::move(record.attributes);
-  if (cursor.deduplicated && feature_level_ >= kWindowMarksFeatureLevel)
-    mark_as_copy(message->attributes);
+  if (cursor.deduplicated) mark_as_copy(message->attributes);
   messages_.push_back(std::move(message));
   offsets_.push_back(end_);
   bytes_ += size;

@@ -6,7 +6,6 @@
 #include <optional>
 #include <vector>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/messages/message.h"
 #include "internal/messages/fanout/links.h"
 
@@ -66,10 +65,7 @@ struct Part {
 // to copy and offsets without a message, or all records that cannot be read.
 class Batch {
  public:
-  // The copies have only what the cluster's feature level allows: the derived id of a record that
-  // was stored without one, and the mark of a copy.
-  explicit Batch(Offset from, std::uint64_t feature_level = kBaseFeatureLevel)
-      : from_(from), end_(from), feature_level_(feature_level) {}
+  explicit Batch(Offset from) : from_(from), end_(from) {}
 
   // Adds the record and returns true, unless the batch is full, the record is not due at `now`, or
   // unreadable records precede it. After false, no more records may be added. A delay counts from
@@ -108,7 +104,6 @@ class Batch {
  private:
   Offset from_;
   Offset end_;
-  std::uint64_t feature_level_;
   std::vector<MessagePtr> messages_;
   std::vector<Offset> offsets_;  // of those
   std::uint64_t absent_ = 0;

@@ -254,7 +254,7 @@ Task<Result<void>> Cursor::read_batch() {
   Budget::Share memory =
       co_await shared_.sending.take(limits_.bytes + limits_.records * kRecordOverheadBytes);
   if (over()) co_return ended();
-  Batch batch(progress_->next(), shared_.metastore.view()->feature_level);
+  Batch batch(progress_->next());
   const Offset hwm = pin->log->hwm();
   const Nanos began = env_.clock.mono();
   tail_bytes_ = parent_->committed_bytes();

@@ -146,8 +146,7 @@ Task<void> Engine::sweep_loop() {
   for (;;) {
     co_await sleep_for(shared_.env, kSweepInterval);
     const RaftIndex applied = shared_.metastore.view()->applied;
-    const bool has_links = shared_.metastore.view()->feature_level >= kFanoutFeatureLevel;
-    if (has_links && shared_.metastore.caught_up() && co_await sweep(swept)) swept = applied;
+    if (shared_.metastore.caught_up() && co_await sweep(swept)) swept = applied;
   }
 }
 

@@ -146,15 +146,13 @@ TEST(Batch, DelayedRecord_IsNotTakenBeforeItIsDue) {
       << "a child without a delay does not wait for a clock that is behind";
 }
 
-TEST(Batch, ChildHasAWindow_CopiesAreMarkedFromFeatureLevel13) {
+TEST(Batch, ChildHasAWindow_CopiesAreMarked) {
   CursorSpec cursor = a_cursor();
   cursor.deduplicated = true;
-  for (const std::uint64_t level : {12, 13}) {
-    Batch batch(Offset(0), level);
-    ASSERT_TRUE(batch.add(record(0), cursor, {}, UnixMillis(0)));
-    const std::vector<Part> parts = batch.parts(Progress(Offset(0)), cursor, {3, 3});
-    EXPECT_EQ(is_marked_as_copy(parts.at(0).commit.records.at(0).message->attributes), level == 13);
-  }
+  Batch batch(Offset(0));
+  ASSERT_TRUE(batch.add(record(0), cursor, {}, UnixMillis(0)));
+  const std::vector<Part> parts = batch.parts(Progress(Offset(0)), cursor, {3, 3});
+  EXPECT_TRUE(is_marked_as_copy(parts.at(0).commit.records.at(0).message->attributes));
 }
 
 TEST(Batch, Retry_HoldsTheUncopiedRecordsInOrderForThePresentPartitions) {

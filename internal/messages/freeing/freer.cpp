@@ -4,7 +4,6 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/fanout_rules.h"
-#include "internal/messages/broker/failed_carry.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/freeing/places.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
@@ -70,7 +69,6 @@ struct Freer::Visit {
   const Assignment& row;
   Survey found;
   Plan plan;
-  bool has_stand_ins = false;  // Terms::has_stand_ins
   bool is_short = false;
 
   bool frees() const {
@@ -261,7 +259,7 @@ const SteadyAges& Freer::ages(const TopicPartition& id) const {
 
 Terms Freer::terms_for(const Topic& topic, const Entry& entry, Offset wanted) const {
   if (!topic.freed_after_ms()) wanted = Offset(0);
-  Terms terms = terms_of(topic, uses_.metastore.view()->feature_level, uses_.clock,
+  Terms terms = terms_of(topic, uses_.clock,
                          wanted > Offset(0) ? uses_.gain_min_if_short() : uses_.gain_min());
   terms.sealed_until = env_.clock.wall_millis().plus(-kSealInterval.count());
   terms.wanted = wanted;
@@ -308,20 +306,6 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
     if (!found.owned || !found.owned->log->unmarked().contains(mark)) entry.marks.insert(mark);
   }
   entry.marks.erase(entry.marks.begin(), entry.marks.lower_bound(log.oldest()));
-  // The files do not tell which records are delayed, and that does not change while they are
-  // closed.
-  if (terms.has_stand_ins) entry.first_due = entry.obstacle = std::nullopt;
-  if (found.owned) entry.first_due = log.uncarried;
-  if (!found.owned && entry.first_due >= log.acks.frontier) log.uncarried = entry.first_due;
-  // An obstacle that has been rescheduled may be carried now.
-  const bool changed =
-      found.owned && std::exchange(entry.changes_made, found.owned->delivery->changes_made()) !=
-                         found.owned->delivery->changes_made();
-  // So may one whose times a doubted clock could not copy.
-  const bool trusted = uses_.clock.trusted();
-  const bool trust_changed = std::exchange(entry.clock_trusted, trusted) != trusted;
-  if (changed || trust_changed || entry.obstacle < log.acks.frontier) entry.obstacle.reset();
-  if (entry.obstacle) log.uncarried = std::min(*entry.obstacle, log.uncarried.value_or(log.end()));
 
   const std::pair examined_with(row->changed_at, log.copied_from);
   if (std::exchange(entry.examined_with, examined_with) != examined_with)
@@ -339,27 +323,21 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
 
   if (std::exchange(entry.floor, floor_of(log)) != floor_of(log))
     entry.floor_since = env_.clock.mono();
-  terms.floor_moves = terms.has_stand_ins && env_.clock.mono() < entry.floor_since + kFloorRest;
-  terms.is_redriven = terms.has_stand_ins && is_redriven(topic, id.partition);
+  terms.floor_moves = terms.frees && env_.clock.mono() < entry.floor_since + kFloorRest;
+  terms.is_redriven = terms.frees && is_redriven(topic, id.partition);
   Plan planned = plan_freeing(log, terms);
   // Freeing goes first, and its end brings another visit.
   if (planned.free_below <= log.oldest() && !planned.to_measure.empty()) {
     const bool measured = co_await measure(std::move(planned.to_measure), found, entry);
     if (measured) planned = plan_freeing(log, terms);
   }
-  Visit visit{id,
-              std::move(view),
-              topic,
-              *row,
-              std::move(found),
-              std::move(planned),
-              terms.has_stand_ins,
-              wanted > Offset(0)};
+  Visit visit{
+      id, std::move(view), topic, *row, std::move(found), std::move(planned), wanted > Offset(0)};
   Plan& plan = visit.plan;
   if (plan.copied <= entry.examined) plan.copied = Offset(0);
   // The destination of a move may need finished work gone, but no new segment after the freeze.
-  if (!row->target_node.empty() && (!terms.has_stand_ins || row->freeze_armed)) {
-    plan.seal = plan.seal && wanted > Offset(0) && !row->freeze_armed;
+  if (!row->target_node.empty() && row->freeze_armed) {
+    plan.seal = false;
     plan.carry_below = Offset(0);
   }
   schedule_next_visit(visit, terms, entry);
@@ -429,8 +407,7 @@ void Freer::schedule_next_visit(const Visit& visit, const Terms& terms, Entry& e
     entry.due = std::min(entry.due,
                          terms.is_redriven ? now + kFreeingRetry : entry.floor_since + kFloorRest);
   }
-  if (visit.row.freeze_armed && terms.has_stand_ins)
-    entry.due = std::min(entry.due, now + kFreeingRetry);
+  if (visit.row.freeze_armed && terms.frees) entry.due = std::min(entry.due, now + kFreeingRetry);
   if (plan.awaits_upload) entry.due = std::min(entry.due, now + kFreeingRetry);
   if (plan.held.by != HeldSpace::By::nothing) entry.due = std::min(entry.due, now + kRevisitMax);
 }
@@ -441,13 +418,12 @@ Task<Result<bool>> Freer::take_step(const TopicPartition& id, Entry& entry, Offs
   const bool awaits_index = visit.found.owned && !visit.found.owned->log->knows_stragglers();
   if (!visit.has_work() && !awaits_index && entry.lagging >= visit.found.log.settled_below)
     co_return false;
-  if (visit.has_stand_ins && visit.is_short && visit.plan.carry_below > Offset(0) &&
-      !visit.frees() && !turn) {
+  if (visit.is_short && visit.plan.carry_below > Offset(0) && !visit.frees() && !turn) {
     turn = co_await copying_.lock();
     co_return true;  // the room may have changed meanwhile
   }
   const Result<bool> more = co_await carry_out(visit, entry);
-  if (!more && visit.has_stand_ins && more.error().code() != Errc::conflict) {
+  if (!more && visit.topic.freed_after_ms() && more.error().code() != Errc::conflict) {
     entry.held = {.by = HeldSpace::By::failure,
                   .offset = visit.found.log.oldest(),
                   .bytes = settled_bytes(visit.found.log),
@@ -479,14 +455,12 @@ Task<Result<bool>> Freer::carry_out(Visit& visit, Entry& entry) {
     NARAD_CO_TRY(co_await free_segments(visit, entry));
   }
   // The next plan knows the room that this freeing has made.
-  if (postponed || (visit.has_stand_ins && visit.frees() && plan.carry_below > Offset(0)))
-    co_return true;
+  if (postponed || (visit.frees() && plan.carry_below > Offset(0))) co_return true;
   if (plan.seal) {
     NARAD_CO_TRY(co_await seal(visit));
   }
   if (plan.carry_below > Offset(0)) {
-    NARAD_CO_TRY(
-        co_await (visit.has_stand_ins ? write_stand_ins(visit, entry) : carry(visit, entry)));
+    NARAD_CO_TRY(co_await write_stand_ins(visit, entry));
   }
   // A busy partition always has more to free, which can wait for the next tick.
   co_return plan.seal || plan.carry_below > Offset(0);
@@ -536,7 +510,7 @@ Task<Result<bool>> Freer::check_inherited(Visit& visit, Entry& entry) {
 }
 
 Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
-  const auto& [id, view, topic, row, found, plan, has_stand_ins, is_short] = visit;
+  const auto& [id, view, topic, row, found, plan, is_short] = visit;
   // This node must know of every child and every change of the settings that anybody knows of.
   const auto confirm = [&]() -> Result<void> {
     const metastore::ViewPtr now = uses_.metastore.view();
@@ -598,7 +572,7 @@ Task<Result<void>> Freer::seal(const Visit& visit) {
   if (row == nullptr || row->freeze_armed || !owned.log->accepts_commits())
     co_return Error(Errc::unavailable, "the partition is frozen, or takes no commits");
   if (owned.log->view()->active.base != visit.found.log.segments.back().base) co_return ok();
-  NARAD_CO_TRY(co_await owned.log->seal(visit.has_stand_ins));
+  NARAD_CO_TRY(co_await owned.log->seal(true));
   if (const auto role = owned.role) role->call_followers();
   co_return ok();
 }
@@ -630,26 +604,6 @@ Task<Result<void>> Freer::write_stand_ins(const Visit& visit, Entry& entry) {
   if (copied.records == 0)
     co_return Error(Errc::unavailable, "its oldest unsettled messages cannot be read");
   entry.carried_bytes = copied.bytes / copied.records;
-  co_return ok();
-}
-
-Task<Result<void>> Freer::carry(const Visit& visit, Entry& entry) {
-  entry.copies_end = kUnknownEnd;  // a commit that fails may take effect too
-  const auto tried =
-      co_await uses_.local.carry(visit.id, entry.incarnation, visit.plan.carry_below);
-  if (auto open = uses_.partitions.find_open(visit.id); !tried && open && !tasks_.stopping()) {
-    tasks_.spawn("freeing: failed carry",
-                 broker::watch_failed_carry(env_, storage::Pin(std::move(open), env_.clock)));
-  }
-  NARAD_CO_TRY(const broker::LocalBroker::Carried carried, tried);
-  if (carried.records > 0) {
-    entry.carried_bytes = carried.bytes / carried.records;
-    // A crash before this would leave the originals beside their copies.
-    NARAD_CO_TRY(co_await uses_.local.store_position(visit.id, entry.incarnation));
-  }
-  entry.obstacle = carried.obstacle;
-  if (carried.records == 0 && !carried.obstacle)
-    co_return Error(Errc::unavailable, "the records to carry are settled or cannot be read");
   co_return ok();
 }
 

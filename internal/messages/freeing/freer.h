@@ -58,13 +58,10 @@ class Freer {
     Offset wanted{0};              // Terms::wanted, for the next visit
     Offset lagging = kNoFollower;  // the oldest offset of a follower that has asked for space
     std::map<std::string, Shortage> shortages = {};  // of those followers, by node
-    std::optional<Offset> obstacle = {};             // of the last carry
-    std::uint64_t changes_made = 0;                  // Delivery::changes_made() at the last visit
-    std::optional<Offset> first_due = {};            // when the partition was last open
     std::uint64_t carried_bytes = 0;
     Offset floor{0};  // at the last visit, and since when
     Nanos floor_since{0};
-    // No carried copy or stand-in lies beyond it. After a carry, and in a new period of ownership,
+    // No stand-in or carried copy lies beyond it. After a carry, and in a new period of ownership,
     // it is unknown until the open partition shows where its log ends.
     Offset copies_end = kUnknownEnd;
     RaftIndex owned_by_move{0};
@@ -76,8 +73,7 @@ class Freer {
     Offset checked_below{0};
     // The marks that visits have found. They stay here when an operator removes their files.
     std::set<Offset> marks = {};
-    SteadyAges ages = {};        // in this period of ownership
-    bool clock_trusted = false;  // at the last visit
+    SteadyAges ages = {};  // in this period of ownership
     Measures measures = {};
     std::map<Offset, Nanos> measure_after = {};  // for each segment that has been measured
     HeldSpace held = {};
@@ -112,7 +108,6 @@ class Freer {
   Task<Result<bool>> check_inherited(Visit& visit, Entry& entry);
   Task<Result<void>> free_segments(const Visit& visit, Entry& entry);
   Task<Result<void>> seal(const Visit& visit);
-  Task<Result<void>> carry(const Visit& visit, Entry& entry);
   Task<Result<void>> write_stand_ins(const Visit& visit, Entry& entry);
   const Entry* find_recent(const TopicPartition& id) const;
 

@@ -6,7 +6,6 @@
 
 #include "internal/cluster/peer/peers.h"
 #include "internal/cluster/peer/server.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/messages/interface/backlogs.h"
 #include "internal/storage/datadir/disk_space.h"
@@ -48,7 +47,6 @@ std::string why_held(const HeldSpace& held, const TopicPartition& id, std::strin
     case HeldSpace::By::nothing:
       break;
     case HeldSpace::By::message:
-    case HeldSpace::By::delayed:
     case HeldSpace::By::many:
       return text("unsettled messages hold them", "consume or delete those");
     case HeldSpace::By::no_room:
@@ -247,8 +245,7 @@ Task<void> Relief::survey_replicas(metastore::ViewPtr view, Nanos closed_for) {
     replica.oldest = log.oldest();
     replica.frees = topic.freed_after_ms().has_value();
     replica.ages.note(log.segments, log.committed, env_.clock.boot());
-    const Terms terms =
-        terms_of(topic, view->feature_level, uses_.clock, uses_.gain_min_if_short());
+    const Terms terms = terms_of(topic, uses_.clock, uses_.gain_min_if_short());
     Terms aged = with_ages(terms, topic, replica.ages, env_.clock.boot());
     add_offers(log, aged, 0, replica.offers);
     aged.wanted = log.end();
@@ -360,7 +357,6 @@ Task<void> Relief::await_round(Deadline deadline) {
 }
 
 Task<Result<void>> Relief::make_room(std::string topic, Error refusal) {
-  if (uses_.metastore.view()->feature_level < kFreeingFeatureLevel) co_return refusal;
   const auto has_freed = [this] { return env_.clock.mono() < freed_for_wal_at_ + kWalLag; };
   if (env_.clock.mono() >= hopeless_until_) {
     co_await await_round(Deadline::after(env_, Nanos::max()));
@@ -412,8 +408,7 @@ Task<void> Relief::enforce_limit(metastore::TopicRowPtr topic, std::vector<Parti
   const auto limit = static_cast<std::uint64_t>(topic->topic.max_size_bytes);
   if (total.size_bytes <= limit || total.finished_bytes == 0) co_return;
   const metastore::ViewPtr view = uses_.metastore.view();
-  const Terms terms =
-      terms_of(topic->topic, view->feature_level, uses_.clock, uses_.gain_min_if_short());
+  const Terms terms = terms_of(topic->topic, uses_.clock, uses_.gain_min_if_short());
   const bool is_full = total.size_bytes >= limit + total.freeable_bytes;
   std::vector<Offer> offers;
   for (const PartitionId p : owned) {

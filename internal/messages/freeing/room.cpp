@@ -32,7 +32,6 @@ std::optional<wire::FreeRequest> request_to_fit(const metastore::State& view,
   if (row == nullptr || !row->used || row->remote.active() || bytes == 0 ||
       !view.topics.find(id.topic)->topic.freed_after_ms())
     return std::nullopt;
-  // An earlier release knows only `below`, and frees all that it may.
   return wire::FreeRequest{id, row->incarnation, Offset(UINT64_MAX), Offset(UINT64_MAX), {}, bytes};
 }
 

@@ -44,11 +44,6 @@ Offset needed_from(const LogFacts& log) {
   return std::min({uncopied, log.unreadable.value_or(log.end()), log.end()});
 }
 
-// Returns the offset at which a carry must stop.
-Offset carry_limit_of(const LogFacts& log) {
-  return std::min(needed_from(log), log.uncarried.value_or(log.end()));
-}
-
 bool is_in_window(const SegmentInfo& segment, const LogFacts& log, const Terms& terms) {
   if (segment.end <= terms.window_from) return false;
   return segment.mtime > terms.window_after ||
@@ -90,7 +85,7 @@ bool is_mostly_below(const SegmentInfo& segment, const LogFacts& log, Offset end
 
 void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan& plan) {
   const Offset frontier = frontier_of(log);
-  const Offset limit = carry_limit_of(log);
+  const Offset limit = needed_from(log);
   std::uint64_t freed = 0, written = 0, passed = 0;
   std::uint64_t planned_freed = 0, planned_written = 0;
   bool fits = true;
@@ -121,8 +116,7 @@ void plan_carry(const LogFacts& log, const Terms& terms, std::size_t first, Plan
     };
     if (frontier >= segment.end || !is_worth(freed)) continue;
     // The finished work before a backlog must not pay for copying that backlog.
-    if (terms.has_stand_ins && (freed - planned_freed) * 100 < (written - planned_written) * gain)
-      continue;
+    if ((freed - planned_freed) * 100 < (written - planned_written) * gain) continue;
     if (!fits) {
       plan.lacks_room = true;
       break;
@@ -174,11 +168,10 @@ HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, 
     if (i + 1 == log.segments.size() && !is_ripe(log, terms)) break;
     held.bytes += settled_bytes_in(log.segments[i], log);
   }
-  if (held.bytes == 0)
-    return terms.has_stand_ins ? find_held_by_window(log, terms, first) : HeldSpace();
+  if (held.bytes == 0) return terms.frees ? find_held_by_window(log, terms, first) : HeldSpace();
   // No unsettled message is copied out of a segment that is needed anyway.
   const Offset needed = needed_from(log);
-  if (terms.has_stand_ins && !plan.lacks_room && needed < log.end() &&
+  if (terms.frees && !plan.lacks_room && needed < log.end() &&
       std::ranges::none_of(
           log.segments,
           [&](const SegmentInfo& segment) { return floor < segment.end && segment.end <= needed; }))
@@ -188,11 +181,11 @@ HeldSpace find_held(const LogFacts& log, const Terms& terms, std::size_t first, 
   } else if (log.slowest_child && log.slowest_child->next == held.offset) {
     held.by = HeldSpace::By::child;
     held.child = log.slowest_child->child;
-  } else if (terms.has_stand_ins) {
+  } else if (terms.frees) {
     if (plan.awaits_floor) return {};
     held.by = plan.lacks_room ? HeldSpace::By::no_room : HeldSpace::By::many;
   } else {
-    held.by = floor < log.uncarried ? HeldSpace::By::delayed : HeldSpace::By::message;
+    held.by = HeldSpace::By::message;
   }
   return held;
 }
@@ -208,7 +201,7 @@ std::uint64_t settled_bytes(const LogFacts& log) {
   return bytes;
 }
 
-std::vector<Offset> cuts_of(const LogFacts& log) { return {floor_of(log), carry_limit_of(log)}; }
+std::vector<Offset> cuts_of(const LogFacts& log) { return {floor_of(log), needed_from(log)}; }
 
 bool is_old_enough(const SegmentInfo& segment, const LogFacts& log, const Terms& terms) {
   return (!is_kept_for_replay(segment, terms) || segment.base < terms.wanted) &&
@@ -232,7 +225,7 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
   plan.seal = active.bytes >= terms.gain_min && is_mostly_below(active, log, plan.floor) &&
               is_ripe(log, terms);
   plan.seal = plan.seal || is_too_large_for_window(log, terms);
-  if (!plan.seal && terms.may_carry) plan_carry(log, terms, next, plan);
+  if (!plan.seal && terms.frees) plan_carry(log, terms, next, plan);
   if (plan.carry_below == Offset(0)) plan.held = find_held(log, terms, next, plan);
   measure_for_limit(log, terms, plan);
   // An object stays until the store has the copies of its messages, which a restore would lack.
@@ -335,7 +328,7 @@ std::uint64_t room_on_followers(std::vector<Shortage> in_sync, std::size_t dispe
 }
 
 bool may_gain_by_carry(const LogFacts& log) {
-  const Offset limit = carry_limit_of(log);
+  const Offset limit = needed_from(log);
   return settled_records(log.acks, {std::max(frontier_of(log), log.oldest()), limit}) > 0;
 }
 

@@ -1,6 +1,6 @@
 #pragma once
 // Decides what a partition frees, seals and carries, and which segments a full disk gives up first.
-// See docs/internals/freeing.md. Pure.
+// To carry an unsettled record is to write its stand-in. See docs/internals/freeing.md. Pure.
 #include <chrono>
 #include <cstdint>
 #include <optional>
@@ -35,11 +35,9 @@ struct LogFacts {
   std::optional<ChildCursor> slowest_child = {};
   Offset copied_from{UINT64_MAX};         // no child has the records below it
   std::optional<Offset> unreadable = {};  // the first such record
-  // No unsettled record from here on is carried. Unset: each may be a delayed one.
-  std::optional<Offset> uncarried = {};
   std::vector<LateCommit> late_commits = {};
   std::size_t objects = 0;  // so many of the first segments are only in the object store
-  Offset awaited_end{0};    // the store may lack carried copies below it; or 0
+  Offset awaited_end{0};    // the store may lack stand-ins below it; or 0
   Measures measures = {};
   Offset committed{0};  // the high watermark, which may lie in a sealed segment
 
@@ -57,9 +55,6 @@ struct Terms {
   Offset wanted{0};                    // space is short: segments that begin below it go at any age
   bool fanout_only = false;
   bool frees = false;  // by the topic's settings
-  // Whether unsettled records may be written again: as stand-ins, or else as carried copies.
-  bool may_carry = false;
-  bool has_stand_ins = false;
   // Whether the floor has risen lately. What it has passed then needs no copy to be freed soon.
   bool floor_moves = false;
   // Whether a redrive is passing through the log. It takes the oldest messages first, and could

@@ -30,7 +30,7 @@ LogFacts all_acked_but(std::uint64_t begin, std::uint64_t end) {
 }
 
 constexpr Terms kAtOnce{.kept_after = kAnyTime, .gain_min = 500};
-constexpr Terms kWithCarries{.kept_after = kAnyTime, .may_carry = true, .gain_min = 500};
+constexpr Terms kWithCarries{.kept_after = kAnyTime, .frees = true, .gain_min = 500};
 
 TEST(FreeingRules, LogMustFit_OnlyTheSegmentsThatAreTooManyGo) {
   EXPECT_EQ(end_that_fits(acked_below(300), 4000), Offset(0));
@@ -261,10 +261,9 @@ TEST(SegmentSizes, FrameWithBothKindsOfRecords_IsDividedByTheirSizes) {
 }
 
 TEST(FreeingRules, CarryOnAFullDisk_TakesASmallGainButNeedsRoomForItsCopies) {
-  LogFacts log = all_acked_but(0, 300);
-  log.uncarried = Offset(400);
+  const LogFacts log = all_acked_but(0, 300);
   Terms terms = kWithCarries;
-  EXPECT_EQ(plan_freeing(log, terms).held.by, HeldSpace::By::delayed);
+  EXPECT_EQ(plan_freeing(log, terms).held.by, HeldSpace::By::many);
   terms.wanted = Offset(400);
   terms.room = 1000;
   EXPECT_EQ(plan_freeing(log, terms).carry_below, Offset(400));
@@ -273,7 +272,7 @@ TEST(FreeingRules, CarryOnAFullDisk_TakesASmallGainButNeedsRoomForItsCopies) {
 }
 
 TEST(FreeingRules, SegmentThatARedriveIsPassingThrough_IsNotCopiedEvenIfSpaceIsShort) {
-  Terms terms{.wanted = Offset(400), .may_carry = true, .has_stand_ins = true, .gain_min = 100};
+  Terms terms{.wanted = Offset(400), .frees = true, .gain_min = 100};
   EXPECT_EQ(plan_freeing(acked_below(40), terms).carry_below, Offset(100));
   terms.is_redriven = true;
   EXPECT_EQ(plan_freeing(acked_below(40), terms).carry_below, Offset(0));
@@ -284,7 +283,7 @@ TEST(FreeingRules, Carry_StopsBeforeWhatItCannotFree) {
   LogFacts log = all_acked_but(10, 11);
   log.slowest_child = {"feed", Offset(250)};
   EXPECT_EQ(plan_freeing(log, kWithCarries).carry_below, Offset(200));
-  log.uncarried = Offset(10);
+  log.unreadable = Offset(10);
   EXPECT_EQ(plan_freeing(log, kWithCarries).carry_below, Offset(0));
 }
 

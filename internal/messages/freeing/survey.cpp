@@ -5,7 +5,6 @@
 #include <utility>
 
 #include "internal/core/model/disks/disk_space.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/messages/freeing/places.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/delivery/stored_state.h"
@@ -38,14 +37,12 @@ void take_view(LogFacts& log, const seglog::LogView& view, Offset committed) {
   log.settled_below = std::min(view.settled_below, view.oldest());
 }
 
-LogFacts facts_in_memory(storage::OpenPartition& owned, std::uint64_t feature_level) {
+LogFacts facts_in_memory(storage::OpenPartition& owned) {
   LogFacts log;
   take_view(log, *owned.log->view(), owned.log->hwm());
   log.segments.back().mtime = owned.log->stats().log.last_commit;
   log.active_since = owned.log->active_since().value_or(log.segments.back().mtime);
   log.acks = places_in(*owned.log, owned.delivery->settled());
-  if (feature_level < kStragglersFeatureLevel)
-    log.uncarried = owned.delivery->first_due().value_or(log.end());
   log.late_commits = owned.delivery->stored_leases().window_marks().late;
   return log;
 }
@@ -153,8 +150,7 @@ delivery::ConsumerPositions places_in(Partition& log, const delivery::ConsumerPo
   return by_place(settled, log.stand_ins());
 }
 
-Terms terms_of(const Topic& topic, std::uint64_t feature_level, storage::ClockWatch& clock,
-               std::uint64_t gain_min) {
+Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gain_min) {
   Terms terms{.fanout_only = topic.fanout_only};
   if (topic.max_size_bytes > 0)
     terms.limit = static_cast<std::uint64_t>(topic.max_size_bytes) / topic.partitions;
@@ -163,8 +159,6 @@ Terms terms_of(const Topic& topic, std::uint64_t feature_level, storage::ClockWa
   if (const std::optional<std::int64_t> kept_ms = topic.freed_after_ms()) {
     terms.frees = true;
     terms.kept_after = time_before(clock, *kept_ms);
-    terms.has_stand_ins = feature_level >= kStragglersFeatureLevel;
-    terms.may_carry = terms.has_stand_ins || !topic.ordering.deduplicates();
   }
   terms.window_after = time_before(clock, topic.ordering.window_ms);
   return terms;
@@ -195,9 +189,8 @@ Task<Result<Survey>> survey(Env& env, storage::Partitions& partitions, metastore
   auto job = [&fs = env.fs, directory = datadir::partition_path(*disk, id),
               followed = replica ? replica->log->view() : nullptr, topic = row->incarnation,
               links = fanout::partition_links(*view, id),
-              known = owned ? std::optional(facts_in_memory(*owned, view->feature_level))
-                            : std::nullopt,
-              deleting, unmarked = owned ? owned->log->unmarked() : std::set<Offset>(),
+              known = owned ? std::optional(facts_in_memory(*owned)) : std::nullopt, deleting,
+              unmarked = owned ? owned->log->unmarked() : std::set<Offset>(),
               now = env.clock.wall_millis()]() -> Result<Survey> {
     Survey found;
     found.directory = directory;

@@ -28,8 +28,7 @@ struct Survey {
 
 // Returns what the topic's settings allow at this moment. `gain_min` is the lowest of the node's
 // and the topic's.
-Terms terms_of(const Topic& topic, std::uint64_t feature_level, storage::ClockWatch& clock,
-               std::uint64_t gain_min);
+Terms terms_of(const Topic& topic, storage::ClockWatch& clock, std::uint64_t gain_min);
 // Adds what the ages of one replica prove. `now` is the steady clock's time.
 Terms with_ages(Terms terms, const Topic& topic, const SteadyAges& ages, Nanos now);
 

@@ -445,7 +445,7 @@ Task<Result<void>> Ingress::start() {
   co_return ok();
 }
 
-Task<Result<void>> Ingress::close(Closing how) {
+Task<Result<void>> Ingress::close() {
   auto self = impl_;
   if (!self->closing) {
     self->closing = true;
@@ -464,14 +464,12 @@ Task<Result<void>> Ingress::close(Closing how) {
   if (self->ended) co_return Error(Errc::internal, self->stats.reason);
   auto writer = std::exchange(self->writer, nullptr);
   if (!writer) co_return ok();  // never opened, or closed by another call
-  std::optional<StopRecord> record;
-  if (how == Closing::with_stop_record) record = self->stop_record();
   const auto recorded = std::make_shared<Result<void>>(ok());
   auto job = [writer, file = self->checkpoint_file, &fs = self->env.fs,
-              directory = self->o.directory, record = std::move(record), recorded,
+              directory = self->o.directory, record = self->stop_record(), recorded,
               last = Checkpoint{self->checkpoint, self->durable_end}]() -> Result<void> {
     NARAD_TRY(writer->close());
-    if (record) *recorded = store_stop_record(fs, directory, *record);
+    *recorded = store_stop_record(fs, directory, record);
     return file->store(last);
   };
   Result<void> result = co_await blocking(self->env, "wal close", std::move(job));

@@ -121,11 +121,9 @@ class Ingress {
   // others follow consecutively. REQUIRES: not empty.
   Task<Result<Sequence>> accept_batch(std::vector<MessagePtr> messages);
 
-  // Stops accepting, finishes the staged records, stores the checkpoint and marks the WAL clean.
-  // Stop the dispatcher first. Idempotent.
-  // The stop record (stop_record.h) needs feature level 14.
-  enum class Closing : std::uint8_t { plain, with_stop_record };
-  Task<Result<void>> close(Closing how = Closing::plain);
+  // Stops accepting, finishes the staged records, stores the stop record (stop_record.h) and the
+  // checkpoint, and marks the WAL clean. Stop the dispatcher first. Idempotent.
+  Task<Result<void>> close();
 
   Stats stats() const;
   bool is_open() const;  // the WAL was opened (it may be refusing right now)

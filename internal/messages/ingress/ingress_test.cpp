@@ -638,13 +638,13 @@ class StopRecordTest : public IngressTest {
     backlog.homes[{first.message->incarnation, first.message->partition, first.message->topic}]
         .from = Sequence(2);
     wal.set_backlog(std::move(backlog));
-    EXPECT_TRUE(co_await wal.close(Ingress::Closing::with_stop_record));
+    EXPECT_TRUE(co_await wal.close());
   }
   Task<void> look_and_stop(Ingress& wal) {
     pending = (co_await wal.read(Sequence(1), 10, 1000)).value().records.size();
     claimed = wal.claim(origin).end;
     EXPECT_FALSE(wal.has_begun(origin));
-    EXPECT_TRUE(co_await wal.close(Ingress::Closing::with_stop_record));
+    EXPECT_TRUE(co_await wal.close());
   }
   void restart() {
     with_ingress([this](Env&, Ingress& wal) { return look_and_stop(wal); });

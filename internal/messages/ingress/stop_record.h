@@ -3,7 +3,7 @@
 // it, the next process would dispatch again from the checkpoint, and could not claim its records
 // from their mirrors. The file only prevents duplicates, so one that is in doubt is ignored.
 //
-// Format, from feature level 14. Fixed-size numbers are little-endian.
+// Format. Fixed-size numbers are little-endian.
 //   u32     magic "NRDS"
 //   u32     version, 1
 //   u64     digest of the names and sizes of the segments, which every repair changes

@@ -98,7 +98,7 @@ struct MessageView {
   std::string_view topic;
   PartitionId partition{0};
   std::string_view key;
-  UnixMillis accepted_at{0};  // from feature level 13 on, negated if the clock was not confirmed
+  UnixMillis accepted_at{0};  // negated if the clock was not confirmed
   std::string_view payload;
   MessageId id = {};
   std::string_view attributes = {};

@@ -33,8 +33,8 @@ struct TopicBacklog {
   std::uint64_t failed_per_ks = 0;  // nacks, rejects and expiries
   std::uint64_t dead_lettered_per_ks = 0;
   std::uint64_t ready_age_ms = 0;  // the maximum
-  // Those of the nodes that have reported. Unset below feature level 12.
-  std::optional<std::uint64_t> consumers = {};
+  // Those of the nodes that have reported.
+  std::uint64_t consumers = 0;
   std::uint64_t behind_key = 0;      // a part of ready()
   std::uint64_t finished_bytes = 0;  // the part of `size_bytes` that settled messages take
   std::uint64_t freeable_bytes = 0;  // the part of that which does not count against a size limit
@@ -49,7 +49,7 @@ struct TopicBacklog {
     std::uint64_t messages = 0;
     bool complete = true;  // every partition of the parent is counted
   };
-  std::optional<InParent> in_parent = {};  // unset for other topics, and below feature level 14
+  std::optional<InParent> in_parent = {};  // unset for other topics
 
   std::uint64_t ready() const {
     return messages - std::min(messages, in_flight + delayed + exhausted);

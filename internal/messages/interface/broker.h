@@ -29,10 +29,9 @@ struct ConsumeRequest {
   bool local_only = false;               // read only this node's partitions and never wait
   // With an empty result, receives the number of partitions that could not be read. May be null.
   std::uint32_t* unavailable = nullptr;
-  // Leasing stops once keys and payloads reach this size. 0: the owner's own limit, which another
-  // node also uses below feature level 5.
+  // Leasing stops once keys and payloads reach this size. 0: the owner's own limit.
   std::uint64_t bytes_max = 0;
-  // The length of the leases, in place of the topic's visibility timeout. Needs feature level 10.
+  // The length of the leases, in place of the topic's visibility timeout.
   std::optional<std::chrono::milliseconds> visibility = {};
   // With an empty result, receives the limits that hold back messages. May be null.
   DeliveryLimits* limits = nullptr;
@@ -42,22 +41,21 @@ struct ConsumeRequest {
   // place of new ones.
   ReceiveAttempt attempt = {};
   // If an ordered topic's dead-letter topic was deleted, its exhausted messages are delivered again
-  // while such requests come. Another node needs feature level 13 for that.
+  // while such requests come.
   bool takes_exhausted = false;
-  FairTerms fair = {};    // the broker sets them for its calls to the owners of a fair topic
-  HolderPtr holder = {};  // another node needs feature level 13 for it
+  FairTerms fair = {};  // the broker sets them for its calls to the owners of a fair topic
+  HolderPtr holder = {};
 };
 
 struct LeasedMessage {
   StoredRecord record;
   ReceiptHandle handle;  // carries the partition
-  // Includes this delivery. 0: unknown, because another node owns the partition and the cluster is
-  // below feature level 5.
+  // Includes this delivery.
   std::uint32_t delivery_count = 1;
   // By this node's clock, and a little early, because it counts from before the owner was asked.
   UnixMillis lease_ends{0};
   std::optional<std::string> rejection = {};  // of an exhausted record: the consumer's reason
-  // How often consumers have had it without that counting as a delivery. Needs feature level 13.
+  // How often consumers have had it without that counting as a delivery.
   std::uint32_t uncounted_receives = 0;
   std::string nack_reason = {};  // the last one, of an exhausted record
 };

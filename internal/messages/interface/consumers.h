@@ -24,7 +24,7 @@ struct ConsumerList {
   std::vector<SeenConsumer> consumers;  // by user, client and address
   bool truncated = false;               // by kConsumersListedMax or kConsumersPerNodeMax
   std::map<std::string, std::string> unavailable_nodes;  // node id -> why it did not report
-  std::uint64_t partitions_unavailable = 0;  // their leases are not counted; 0 below level 14
+  std::uint64_t partitions_unavailable = 0;              // their leases are not counted
 };
 
 class Consumers {
@@ -56,7 +56,7 @@ class Consumers {
   Consumers() = default;
   Consumers(const Consumers&) = delete;
   virtual ~Consumers() = default;
-  // Asks every member, needs no leader, and returns within 2 s. Needs feature level 12.
+  // Asks every member, needs no leader, and returns within 2 s.
   virtual Task<ConsumerList> list(Incarnation topic) = 0;
 
  private:

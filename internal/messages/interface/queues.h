@@ -1,7 +1,7 @@
 #pragma once
 // Queues is the interface through which the HTTP handlers list, find, change, purge and redrive the
 // messages of a topic. internal/messages/queue_admin implements it. All calls are made on the
-// node's event loop, on any node, and need feature level 10.
+// node's event loop, on any node.
 #include <optional>
 #include <string>
 #include <vector>
@@ -27,7 +27,7 @@ struct PeekRequest {
   std::uint32_t limit = 100;
   std::optional<MessageState> state = {};
   MessageFilter filter = {};
-  // Counts the causes of the messages for up to this long, and lists none. Needs feature level 13.
+  // Counts the causes of the messages for up to this long, and lists none.
   std::optional<std::chrono::milliseconds> counts_for = {};
 };
 
@@ -39,13 +39,12 @@ struct PeekedMessages {
   std::vector<std::pair<PartitionId, std::string>> unavailable;  // with the reason
   std::uint64_t examined = 0;  // unsettled messages, by a filter or a count
   CauseCounts counts = {};
-  Grouping grouping = Grouping::long_numbers;  // of `counts`
 };
 
 struct PurgeRequest {
   bool dry_run = false;
   bool partial = false;      // purge what can be reached, even if that is not everything
-  bool forgets_ids = false;  // empty the deduplication window too; needs feature level 13
+  bool forgets_ids = false;  // empty the deduplication window too
 };
 
 // Selects messages as a peek does.
@@ -78,7 +77,7 @@ struct RedriveRequest {
   std::uint64_t rate = 0;
   std::string user = {};
   std::vector<MessageId> ids = {};  // at most kSearchIdsMax
-  MessageFilter filter = {};        // not together with ids; needs feature level 13
+  MessageFilter filter = {};        // not together with ids
 };
 
 // What a redrive would do now.
@@ -105,19 +104,19 @@ class Queues {
   // Errors: not_found, and unavailable if there is an obstacle, unless the request is partial or a
   // dry run. The text says whether anything was purged.
   virtual Task<Result<PurgeReport>> purge(metastore::TopicRowPtr topic, PurgeRequest request) = 0;
-  // Settles the selected messages that it can reach, and reports the obstacles. Needs feature level
-  // 14. Errors: not_found, and unavailable if nothing was changed because there is no leader.
+  // Settles the selected messages that it can reach, and reports the obstacles.
+  // Errors: not_found, and unavailable if nothing was changed because there is no leader.
   virtual Task<Result<PurgeReport>> discard(metastore::TopicRowPtr topic,
                                             DiscardRequest request) = 0;
   // Errors: not_found, invalid_argument, conflict, and those of Proposer::propose.
   virtual Task<Result<Redrive>> start_redrive(metastore::TopicRowPtr topic,
                                               RedriveRequest request) = 0;
-  // Changes nothing, and needs feature level 13. It returns within about 20 seconds.
+  // Changes nothing. It returns within about 20 seconds.
   virtual Task<Result<RedrivePreview>> preview_redrive(metastore::TopicRowPtr topic,
                                                        RedriveRequest request) = 0;
   virtual Task<Result<Redrive>> cancel_redrive(metastore::TopicRowPtr topic, RaftIndex id) = 0;
 
-  // These need feature level 12. They fail with not_found only if the topic or the message is
+  // These fail with not_found only if the topic or the message is
   // certainly gone, and with unavailable if a node or a partition that might have it is away.
   //
   // Returns the first of the messages.
@@ -125,22 +124,22 @@ class Queues {
   // Settles the messages, or makes them due after `delay`. That is stored before it returns.
   // Further errors: conflict (a message to reschedule is leased or exhausted), invalid_argument
   // (retention would delete it first), and unknown_outcome (some may have been changed).
-  // With `force`, which needs feature level 13, a reschedule ends a lease.
+  // With `force`, a reschedule ends a lease.
   virtual Task<Result<void>> change(metastore::TopicRowPtr topic, MessageName name,
                                     std::optional<std::chrono::milliseconds> delay,
                                     bool force = false) = 0;
   // Returns the retention under which all unsettled messages last until they are due, or a longer
   // one. Leaves out the partitions that do not respond.
   virtual Task<std::chrono::milliseconds> retention_needed(metastore::TopicRowPtr topic) = 0;
-  // Counts the unsettled messages that a positive retention would delete. Works at every feature
-  // level, and returns within a few seconds.
+  // Counts the unsettled messages that a positive retention would delete. Returns
+  // within a few seconds.
   virtual Task<ExpiringReport> expiring(metastore::TopicRowPtr topic,
                                         std::int64_t retention_ms) = 0;
   // Lists up to `most` keys within a few seconds. REQUIRES: the topic is fair.
   virtual Task<TopicKeys> keys(metastore::TopicRowPtr topic, std::uint32_t most,
                                KeyOrder order) = 0;
 
-  // These are the steps of a backup. They change nothing, and need feature level 14. The first two
+  // These are the steps of a backup. They change nothing. The first two
   // complete a barrier, and report what they cannot read as obstacles. Errors: not_found, and
   // unavailable.
   virtual Task<Result<TopicBackupState>> backup_positions(std::string topic) = 0;

@@ -225,9 +225,7 @@ Task<Result<void>> Service::change(metastore::TopicRowPtr row, messages::Message
       [&](const auto& m) { dead += m->status == metastore::MemberStatus::dead ? 1 : 0; });
   NARAD_CO_TRY(const Located found, co_await locate(topic, name, false));
   NARAD_CO_TRY(co_await change_located(topic, found, wanted));
-  const metastore::ViewPtr view = uses_.metastore.view();
-  if (delay || (found.doubts.empty() && found.repeats == 0) || topic.ordering.deduplicates() ||
-      view->feature_level < kMachineFaultsFeatureLevel)
+  if (delay || (found.doubts.empty() && found.repeats == 0) || topic.ordering.deduplicates())
     co_return ok();
   // Each dead member causes one doubt. A producer has tried it before the node that stored a copy.
   // A WAL repeats only what it has dispatched, so that is no newer than the copies either.

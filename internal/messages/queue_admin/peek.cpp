@@ -1,7 +1,6 @@
 // The part of Service that lists, searches and counts the messages of a topic.
 #include <map>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
@@ -12,19 +11,6 @@ namespace {
 constexpr Nanos kPeekRetryTimeout = std::chrono::seconds(2);
 // A page begins no further partition after this time, unless it lists nothing and is no search.
 constexpr Nanos kPageTime = std::chrono::seconds(5), kSearchPageTime = std::chrono::seconds(1);
-
-// Does the work of an owner that cannot search.
-void apply_filter(PeekPage& page, const PeekRange& range) {
-  std::vector<PeekedRecord> all = std::exchange(page.records, {});
-  for (PeekedRecord& found : all) {
-    if (page.records.size() == range.records_max) {
-      page.next = found.record.offset;
-      break;
-    }
-    ++page.examined;
-    if (range.filter.matches(found.record, {})) page.records.push_back(std::move(found));
-  }
-}
 
 void add_page(messages::PeekedMessages& out, PartitionId partition, PeekPage page,
               PeekRange& range) {
@@ -41,32 +27,23 @@ void add_page(messages::PeekedMessages& out, PartitionId partition, PeekPage pag
 
 Task<Result<PeekPage>> Service::peek_partition(const Topic& topic, PartitionId partition,
                                                PeekRange range) {
-  bool filters_here = false;
   const auto ask = [&](const Assignment& row, bool is_local) {
     wire::PeekCall call{{topic.name, partition}, topic.incarnation, range};
-    filters_here = range.is_search() && !is_local &&
-                   uses_.metastore.view()->feature_level < kCausesFeatureLevel;
     if (is_local) return uses_.local.peek(call.partition, call.incarnation, range);
-    if (filters_here)
-      call.range = {range.from, wire::kPeekRecordsMax, range.bytes_max, range.state};
     return uses_.remote->peek(row.owner_node, std::move(call));
   };
   const AskPolicy policy{.retry_for = kPeekRetryTimeout, .skip = AskPolicy::Skip::unused_if_down};
-  Result<PeekPage> page = co_await owners_.ask<PeekPage>(topic, partition, policy, ask);
-  if (page && filters_here) apply_filter(page.value(), range);
-  co_return page;
+  co_return co_await owners_.ask<PeekPage>(topic, partition, policy, ask);
 }
 
 Task<Result<messages::PeekedMessages>> Service::peek(metastore::TopicRowPtr topic,
                                                      messages::PeekRequest request) {
   messages::PeekedMessages out;
-  out.grouping = grouping_at(uses_.metastore.view()->feature_level);
   PeekRange range{.from = request.from.offset,
                   .records_max = request.limit,
                   .state = request.state,
                   .filter = std::move(request.filter),
-                  .counts = request.counts_for.has_value(),
-                  .grouping = out.grouping};
+                  .counts = request.counts_for.has_value()};
   const std::uint32_t first = request.from.partition.value();
   const std::uint32_t end = request.one_partition ? first + 1 : topic->topic.partitions;
   std::map<std::string, std::string> silent;  // owners that did not respond, with the error

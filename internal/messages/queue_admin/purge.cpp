@@ -2,7 +2,6 @@
 // it had accepted, and then each owner settles its partition up to a high watermark read after
 // that.
 #include "internal/cluster/metastore/rules/protection_rules.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
@@ -56,9 +55,8 @@ Task<messages::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono:
   if (topic.ordering.deduplicates()) co_return messages::PurgeReport();  // it bypasses them
   std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers{{node_id_, nullptr}};
   uses_.metastore.view()->members.for_each([&](const auto& member) { answers[member->id]; });
-  const wire::WalWaitCall call{
-      topic.name, topic.incarnation, static_cast<std::uint32_t>(wait.count()),
-      repeats != nullptr && uses_.metastore.view()->feature_level >= kMachineFaultsFeatureLevel};
+  const wire::WalWaitCall call{topic.name, topic.incarnation,
+                               static_cast<std::uint32_t>(wait.count()), repeats != nullptr};
   ConcurrentTasks calls(env_);
   for (auto& [node, answer] : answers) answer = calls.add(wait_for_wal(node, call));
   co_await calls.run();
@@ -127,10 +125,6 @@ Task<messages::PurgeReport> Service::purge_delayed(const Topic& child,
     co_return stopped_by(current.error());
   const Result<std::uint64_t> waiting = co_await count_delayed(child);
   if (!waiting) co_return stopped_by(waiting.error());
-  if (waiting.value() > 0 && uses_.metastore.view()->feature_level < kFairQueueFeatureLevel) {
-    co_return stopped_by(
-        Error(Errc::unavailable, cat("purging them needs feature level ", kFairQueueFeatureLevel)));
-  }
   const bool refused = !request.partial && !report.obstacles.empty();
   if (request.dry_run) report.messages += waiting.value();
   if (request.dry_run || refused || waiting.value() == 0) co_return report;

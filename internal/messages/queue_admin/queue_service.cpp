@@ -1,10 +1,8 @@
 #include "internal/messages/queue_admin/queue_service.h"
 
-#include "internal/core/model/feature_level.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "pkg/async/concurrent_tasks.h"
-#include "pkg/base/words.h"
 
 namespace narad::queue_admin {
 namespace {
@@ -53,30 +51,12 @@ Task<std::chrono::milliseconds> Service::retention_needed(metastore::TopicRowPtr
   co_return std::chrono::milliseconds(longest_ms);
 }
 
-// An older owner reports only its backlog.
-Task<Result<ExpiringCount>> Service::expiring_at_older_owner(const Topic& topic,
-                                                             PartitionId partition,
-                                                             std::string owner) {
-  NARAD_CO_TRY(const auto stats, co_await uses_.broker.partition_stats(topic.name, partition));
-  std::string why = cat("node ", owner, " runs an older release");
-  if (!stats.empty() && stats.front().consumers) {
-    const std::uint64_t backlog = stats.front().consumers->backlog;
-    if (backlog == 0) co_return ExpiringCount();
-    why += cat(", and has ", counted(backlog, "unsettled message"), " there");
-  }
-  co_return Error(Errc::unavailable, std::move(why));
-}
-
 Task<Result<ExpiringCount>> Service::expiring_in(const Topic& topic, wire::ExpiringCall call) {
   const PartitionId partition = call.partition.partition;
   const AskPolicy policy{
       .retry_for = kExpiringTimeout, .skip = AskPolicy::Skip::without_records, .cancels = true};
-  const auto ask = [this, &topic, partition, call](const Assignment& row, bool is_local) {
-    if (is_local) return uses_.local.expiring(call);
-    const std::string& owner = row.owner_node;
-    return uses_.metastore.view()->members.find(owner)->feature_level >= kFreeingFeatureLevel
-               ? uses_.remote->expiring(owner, call)
-               : expiring_at_older_owner(topic, partition, owner);
+  const auto ask = [this, call](const Assignment& row, bool is_local) {
+    return is_local ? uses_.local.expiring(call) : uses_.remote->expiring(row.owner_node, call);
   };
   return owners_.ask<ExpiringCount>(topic, partition, policy, ask);
 }

@@ -74,8 +74,6 @@ class Service final : public messages::Queues {
   Task<Result<PeekPage>> peek_partition(const Topic& topic, PartitionId partition, PeekRange range);
 
   Task<Result<std::uint64_t>> wait_span_of(const Topic& topic, PartitionId partition);
-  Task<Result<ExpiringCount>> expiring_at_older_owner(const Topic& topic, PartitionId partition,
-                                                      std::string owner);
   Task<Result<ExpiringCount>> expiring_in(const Topic& topic, wire::ExpiringCall call);
 
   // These are in redrives.cpp.
