@@ -29,7 +29,7 @@ struct Grant {
 inline constexpr std::size_t kAccessKeysMax = 10;  // for each user
 
 // A key with which a user signs requests to the SQS endpoint. Its secret is not stored, but derived
-// (internal/security/access_keys.h). Needs feature level 11.
+// (internal/security/access_keys.h).
 struct AccessKey {
   std::string id;
   std::string seed;   // random; sent only to other nodes

@@ -13,6 +13,7 @@ constexpr std::size_t kGrowthFiguresMax = 16;  // a later release may have more 
 constexpr std::size_t kBacklogQueryBytesMax = 4096;
 constexpr std::size_t kBacklogReportBytesMax = 16u << 20;
 constexpr std::uint64_t kIdleMillisMax = UINT32_MAX;
+constexpr std::uint64_t kUnusedHeldBy = 4;  // no HeldSpace::By has this value
 
 void describe(BacklogQuery& m, json::Table& t) {
   topic_field(t, "first", m.first);
@@ -48,7 +49,8 @@ void describe(PartitionBacklog& m, json::Table& t) {
   auto by = static_cast<std::uint64_t>(m.held.by);
   t("held_by", by);
   // A later release may know more obstacles.
-  if (by > static_cast<std::uint64_t>(HeldSpace::By::failure) || by == 0) return;
+  if (by > static_cast<std::uint64_t>(HeldSpace::By::failure) || by == 0 || by == kUnusedHeldBy)
+    return;
   m.held.by = static_cast<HeldSpace::By>(by);
   t("held_offset", m.held.offset);
   t.optional("held_child", m.held.child);

@@ -61,8 +61,8 @@ struct TopicBacklog {
   Incarnation incarnation{0};
   std::vector<PartitionBacklog> partitions;   // those that the node owns and has figures for
   std::vector<std::uint32_t> consumers = {};  // hashes of those that have polled this node
-  std::vector<Uncopied> in_parent = {};  // for the parent's partitions that the node owns; level 14
-  // Those that have no figures, with only the finished work that they hold; level 14.
+  std::vector<Uncopied> in_parent = {};       // for the parent's partitions that the node owns
+  // Those that have no figures, with only the finished work that they hold.
   std::vector<PartitionBacklog> uncounted = {};
   friend bool operator==(const TopicBacklog&, const TopicBacklog&) = default;
 };
@@ -75,7 +75,7 @@ struct BacklogReport {
 struct ConsumerReport {
   std::vector<SeenConsumer> consumers;
   bool truncated = false;
-  std::vector<std::uint32_t> counted = {};  // the partitions whose holders it includes; level 14
+  std::vector<std::uint32_t> counted = {};  // the partitions whose holders it includes
   friend bool operator==(const ConsumerReport&, const ConsumerReport&) = default;
 };
 

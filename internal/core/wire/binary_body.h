@@ -108,7 +108,7 @@ inline StoredRecord take_record(In& in) {
   return r;
 }
 
-// The fields of a message or a record that feature level 10 has added.
+// The id and the attributes of a message or a record. Old WALs and logs have neither.
 template <class AnyMessage>
 void put_id_and_attributes(Out& out, const AnyMessage& m) {
   out.string(m.id.empty() ? std::string_view() : m.id.view());

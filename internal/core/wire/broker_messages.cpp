@@ -12,7 +12,7 @@
 #include "pkg/base/text.h"
 #include "pkg/json/fields.h"
 #include "pkg/json/writer.h"
-#include "pkg/reasons/older_releases.h"
+#include "pkg/reasons/from_text.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad::wire {
@@ -30,12 +30,12 @@ constexpr std::uint8_t kCommitKeepsMark = 2;
 constexpr std::uint8_t kCommitStepUnit = 4;    // times the CommitStep, added to the kind
 constexpr std::uint8_t kCommitWithIds = 0x80;  // added to the kind
 
-// Added to the mode of a settle request that has the fields of feature level 10.
+// Added to the mode of a settle request that has more than a mode and a delay.
 constexpr std::uint8_t kSettleWithTerms = 0x80;
 // The byte that may follow the handles of a nack.
 constexpr std::uint8_t kNackUnseen = 1;
 constexpr std::uint8_t kNackDelayed = 2;  // followed by the delay in milliseconds
-// Feature level 13 has this, and a delay after it or after kNackUnseen.
+// A delay may follow this, and kNackUnseen.
 constexpr std::uint8_t kNackWithReason = 3;
 
 void put(Out& out, const ReceiptHandle& h) {
@@ -62,7 +62,6 @@ void require_priority(In& in, std::uint8_t priority) {
   if (priority < kFirstPriority || priority > kLastPriority) in.fail();
 }
 
-// Level 13 knows only the values 0 and 1 of the last byte.
 constexpr std::uint8_t kTermsOvertake = 4;
 void put(Out& out, const FairTerms& terms) {
   put(out, terms.worst);
@@ -73,8 +72,12 @@ FairTerms take_terms(In& in) {
   const std::uint8_t bits = in.u8();
   const FairTerms terms{worst, static_cast<FairTerms::Turn>(bits % kTermsOvertake),
                         bits >= kTermsOvertake};
-  if (terms.turn >= FairTerms::Turn::leader) require_priority(in, worst.priority);
-  if (bits >= (terms.turn >= FairTerms::Turn::leader ? 2 : 1) * kTermsOvertake) in.fail();
+  if (terms.turn >= FairTerms::Turn::leader) {
+    require_priority(in, worst.priority);
+  } else if (bits != 0) {
+    in.fail();
+  }
+  if (bits >= 2 * kTermsOvertake) in.fail();
   return terms;
 }
 
@@ -89,20 +92,13 @@ std::chrono::microseconds take_idle(In& in) {
 constexpr std::uint8_t kOwnerAttended = 1;
 constexpr std::uint8_t kOwnerIsFair = 2;
 constexpr std::uint8_t kOwnerHasTenants = 4;
-constexpr std::uint8_t kOwnerHasNext = 8;    // followed by its rank and its idle microseconds
 constexpr std::uint8_t kOwnerHasLines = 16;  // followed by their number, and each with its priority
 
 void put(Out& out, const OwnerState& owner) {
   const FairOffer offer = owner.offer.value_or(FairOffer());
-  const std::optional<FairRank> next = owner.has_all_lines ? std::nullopt : offer.next();
-  out.u8((owner.attended ? kOwnerAttended : 0) | (owner.offer ? kOwnerIsFair : 0) |
-         (offer.has_tenants ? kOwnerHasTenants : 0) | (next ? kOwnerHasNext : 0) |
-         (owner.offer && owner.has_all_lines ? kOwnerHasLines : 0));
-  if (next) {
-    put(out, *next);
-    put_idle(out, offer.lines[next->priority]);
-  }
-  if (!owner.offer || !owner.has_all_lines) return;
+  out.u8((owner.attended ? kOwnerAttended : 0) | (owner.offer ? kOwnerIsFair | kOwnerHasLines : 0) |
+         (offer.has_tenants ? kOwnerHasTenants : 0));
+  if (!owner.offer) return;
   out.u8(static_cast<std::uint8_t>(kLastPriority -
                                    std::ranges::count(offer.lines.each, FairOffer::Line())));
   for (std::uint8_t priority = kFirstPriority; priority <= kLastPriority; ++priority) {
@@ -121,18 +117,10 @@ OwnerState take_owner_state(In& in) {
   if ((bits & kOwnerIsFair) == 0) return owner;
   FairOffer& offer = owner.offer.emplace();
   offer.has_tenants = (bits & kOwnerHasTenants) != 0;
-  const auto take_line = [&]() -> FairOffer::Line& {
+  for (int left = (bits & kOwnerHasLines) != 0 ? in.u8() : 0; left > 0; --left) {
     const std::uint8_t priority = in.u8();
     require_priority(in, priority);
-    return offer.lines[std::clamp(priority, kFirstPriority, kLastPriority)];
-  };
-  if ((bits & kOwnerHasNext) != 0) {
-    FairOffer::Line& line = take_line();
-    line = {.partitions = 1, .keys = 1, .leases = in.u32(), .idle = take_idle(in)};
-  }
-  owner.has_all_lines = (bits & kOwnerHasLines) != 0;
-  for (int left = owner.has_all_lines ? in.u8() : 0; left > 0; --left) {
-    FairOffer::Line& line = take_line();
+    FairOffer::Line& line = offer.lines[std::clamp(priority, kFirstPriority, kLastPriority)];
     line = {in.u32(), in.u32(), in.u32(), take_idle(in), in.u32(), in.u32()};
   }
   return owner;
@@ -251,7 +239,7 @@ Result<CommitCall> decode_commit(std::string_view body) {
     if (with_ids) take_id_and_attributes(in, r);
     if (r.sequence <= std::exchange(previous, r.sequence)) in.fail();
   }
-  // From feature level 13 on, an empty batch without an origin waits for the earlier ones.
+  // An empty batch without an origin waits for the earlier ones.
   if (count == 0 && call.batch.origin != OriginId(0)) in.fail();
   NARAD_TRY(in.finish());
   add_records(call, records);
@@ -568,7 +556,7 @@ std::string encode(const StatsCall& call) {
   out.u64(call.incarnation.value());
   out.number(call.partitions.size());
   for (PartitionId p : call.partitions) out.number(p.value());
-  if (call.with_consumers) out.u8(1);
+  out.u8(1);  // release 0.15.0 reports the consumers only on request
   return out.take();
 }
 
@@ -580,7 +568,6 @@ Result<StatsCall> decode_stats(std::string_view body) {
   const std::size_t count = in.count(1);
   call.partitions.reserve(count);
   for (std::size_t i = 0; i < count && in.ok(); ++i) call.partitions.push_back(in.partition());
-  call.with_consumers = in.has_trailer() && in.u8() == 1;
   NARAD_TRY(in.finish());
   return call;
 }
@@ -749,8 +736,7 @@ std::string encode_error(const Error& error, std::uint32_t unavailable_partition
   json::Writer w;
   w.begin_object();
   w.member("code", to_string(error.code())).member("error", error.text());
-  if (is_data_missing(error)) w.member("cause", "data_missing");  // for 0.12.0 and before
-  w.member("reasons", reasons::encode(error));  // even if empty: only older nodes omit the field
+  w.member("reasons", reasons::encode(error));
   if (unavailable_partitions > 0) w.member("unavailable_partitions", unavailable_partitions);
   w.end_object();
   return w.take();
@@ -765,12 +751,11 @@ Error decode_error(std::string_view body) {
   const auto code = json::get<std::string_view>(root, "code");
   const auto text = json::get<std::string_view>(root, "error");
   if (!code || !text) return odd;
-  const auto list = json::get<std::string_view>(root, "reasons");
-  const std::string_view cause = json::get<std::string_view>(root, "cause").value_or("");
+  const std::string_view list = json::get<std::string_view>(root, "reasons").value_or("");
   for (std::uint8_t c = 1; c <= static_cast<std::uint8_t>(kErrcLast); ++c) {
     if (to_string(static_cast<Errc>(c)) != *code) continue;
     const Error error(static_cast<Errc>(c), std::string(*text));
-    return reasons::decode(list ? error : reasons::from_older_node(error), list.value_or(cause));
+    return reasons::decode(error, list);
   }
   return odd;
 }

@@ -5,7 +5,6 @@
 //
 // Every body begins with a version byte. Numbers are LEB128 or little-endian, and strings have a
 // length prefix. Bytes after the known fields are ignored, so that a later release can add fields.
-// The fields marked "level 5" are such additions. Leave them at their defaults below that level.
 // Golden file: testdata/wire/broker.v1.txt.
 #include <optional>
 #include <string>
@@ -37,28 +36,27 @@ struct ConsumeCall {
   Incarnation incarnation{0};
   std::optional<PartitionId> partition;  // nullopt: any partition
   std::uint32_t max = 1;
-  std::uint64_t bytes_max = 0;                               // level 5; 0: the owner's own limit
-  std::optional<std::chrono::milliseconds> visibility = {};  // level 10
-  ReceiveAttempt attempt = {};                               // level 12
-  std::uint64_t id = 0;                                      // level 13; see RevokeCall
-  bool takes_exhausted = false;                              // only with an id
-  FairTerms fair = {};                                       // likewise
-  HolderPtr holder = {};                                     // likewise
-  // Level 14, and only for the repeat of an attempt: the call fails with not_owner unless the
+  std::uint64_t bytes_max = 0;  // 0: the owner's own limit
+  std::optional<std::chrono::milliseconds> visibility = {};
+  ReceiveAttempt attempt = {};
+  std::uint64_t id = 0;          // see RevokeCall
+  bool takes_exhausted = false;  // only with an id
+  FairTerms fair = {};           // likewise
+  HolderPtr holder = {};         // likewise
+  // Only for the repeat of an attempt: the call fails with not_owner unless the
   // receiver owns these partitions. Otherwise an empty response would hide the attempt's leases.
   std::vector<PartitionId> owned = {};
 };
 struct LeasedRecord {
   ReceiptHandle handle;
   StoredRecord record;
-  std::uint32_t delivery_count = 0;      // level 5; for all records of an answer, or 0 for all
-  std::uint32_t uncounted_receives = 0;  // level 13
+  std::uint32_t delivery_count = 0;  // for all records of an answer, or 0 for all
+  std::uint32_t uncounted_receives = 0;
 };
 // What the answer to a consume says about the owner.
 struct OwnerState {
-  bool attended = false;                // level 12: clients of its own node are consuming the topic
-  std::optional<FairOffer> offer = {};  // level 13: after this answer, if the topic is fair
-  bool has_all_lines = false;           // level 14; otherwise the offer has only its best rank
+  bool attended = false;                // clients of its own node are consuming the topic
+  std::optional<FairOffer> offer = {};  // after this answer, if the topic is fair
   friend bool operator==(const OwnerState&, const OwnerState&) = default;
 };
 std::string encode(const ConsumeCall& call);
@@ -73,16 +71,16 @@ Result<std::vector<LeasedRecord>> decode_leased(std::string_view body,
 struct SettleCall {
   std::string topic;
   Incarnation incarnation{0};
-  Settlement how;  // a release or a delay needs level 5
+  Settlement how;
   std::vector<ReceiptHandle> handles;
 };
 std::string encode(const SettleCall& call);
 Result<SettleCall> decode_settle(std::string_view body);
-// One outcome per handle, in their order. Level 5: already_acked() keeps its identity.
+// One outcome per handle, in their order. already_acked() keeps its identity.
 std::string encode(const std::vector<Result<void>>& outcomes);
 Result<std::vector<Result<void>>> decode_settled(std::string_view body);
 
-// Level 13. Takes back leases that no client has seen: those of the consume `calls`, and the
+// Takes back leases that no client has seen: those of the consume `calls`, and the
 // `handles`. The answer has one outcome for each of the `partitions`, in the form of the answer to
 // a settlement.
 struct RevokeCall {
@@ -109,7 +107,6 @@ struct StatsCall {
   std::string topic;
   Incarnation incarnation{0};
   std::vector<PartitionId> partitions;
-  bool with_consumers = false;  // requires feature level 5
 };
 struct PartitionStat {
   PartitionId index{0};
@@ -121,7 +118,7 @@ struct PartitionStat {
   std::int64_t oldest_segment_at_s = 0;            // Unix seconds; 0: unknown
   std::optional<ConsumerProgress> consumers = {};  // for all partitions of an answer, or for none
   std::string commits_wait = {};                   // sent only together with `consumers`
-  std::uint64_t upload_lag_bytes = 0;              // likewise; level 9
+  std::uint64_t upload_lag_bytes = 0;              // likewise
   std::uint64_t upload_lag_ms = 0;
   friend bool operator==(const PartitionStat&, const PartitionStat&) = default;
 };
@@ -154,7 +151,7 @@ Result<WakeCall> decode_wake(std::string_view body);
 // turns a body of any other shape into `internal`, with the truncated bytes as its text.
 std::string encode_error(const Error& error);
 // Encodes the error for a consume of any partition that found no message and could not read
-// `unavailable_partitions` of the owner's partitions. Release 0.1.0 does not send the number.
+// `unavailable_partitions` of the owner's partitions.
 std::string encode_error(const Error& error, std::uint32_t unavailable_partitions);
 std::optional<std::uint32_t> decode_unavailable_partitions(std::string_view body);
 Error decode_error(std::string_view body);

@@ -135,7 +135,7 @@ TEST(BrokerMessages, OwnerState_ComesBackWithAndWithoutRecords) {
 
 TEST(BrokerMessages, FairTerms_ComeBackWithAConsume) {
   using enum FairTerms::Turn;
-  for (const FairTerms terms : {FairTerms(), FairTerms::probe(), FairTerms{{2, 9}, own_spare},
+  for (const FairTerms terms : {FairTerms(), FairTerms::probe(), FairTerms{{2, 9}, own},
                                 FairTerms{{5, 9}, leader}, FairTerms{{4, 0}, spare, true}}) {
     const ConsumeCall call{.topic = "t", .partition = {}, .id = 7, .fair = terms};
     const ConsumeCall read = decode_consume(encode(call)).value();
@@ -269,13 +269,13 @@ TEST(BrokerMessages, Errors_KeepCodeAndText) {
   EXPECT_EQ(decode_error(R"({"code":"nonsense","error":"x"})").code(), Errc::internal);
 }
 
-TEST(BrokerMessages, ReasonsOfErrors_TravelAndAreUnderstoodByOlderNodes) {
-  EXPECT_EQ(encode_error(data_missing("x")), R"({"code":"unavailable","error":"data_missing: x",)"
-                                             R"("cause":"data_missing","reasons":"data_missing"})");
+TEST(BrokerMessages, ReasonsOfErrors_Travel) {
+  EXPECT_EQ(encode_error(data_missing("x")),
+            R"({"code":"unavailable","error":"data_missing: x","reasons":"data_missing"})");
   EXPECT_TRUE(is_store_fetching(decode_error(encode_error(store_fetching().with_text("x")))));
-  EXPECT_TRUE(
-      is_data_missing(decode_error(R"({"code":"busy","error":"","cause":"data_missing"})")));
-  EXPECT_TRUE(is_store_fetching(decode_error(R"({"code":"busy","error":"object store: x"})")));
+  // Release 0.15.0 sends one more field.
+  EXPECT_TRUE(is_data_missing(decode_error(
+      R"({"code":"busy","error":"","cause":"data_missing","reasons":"data_missing"})")));
 }
 
 TEST(BrokerMessages, AnErrorWithoutReasons_GainsNoneFromItsText) {

@@ -49,7 +49,7 @@ Result<CallFrame> decode_call_frame(std::string_view rest);
 Result<AnswerFrame> decode_answer_frame(std::string_view rest);
 
 // A receipt says that bytes are arriving, and names the last call that has arrived whole. It is an
-// answer with kNoteId, which older releases ignore, and its body is that call's id as a u64.
+// answer with kNoteId, and its body is that call's id as a u64.
 void append_receipt(std::string& out, std::uint64_t arrived);
 std::optional<std::uint64_t> receipt_in(const AnswerFrame& frame);
 

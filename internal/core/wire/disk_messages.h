@@ -1,5 +1,5 @@
 #pragma once
-// The JSON body in which a node reports on its disks. Pure. Needs feature level 4.
+// The JSON body in which a node reports on its disks. Pure.
 //
 // The decoder checks sizes before storing values and ignores unknown fields.
 #include <cstdint>
@@ -28,7 +28,7 @@ struct DiskReport {
   // The disk is draining and holds no copy that is still needed. Unless it is the first disk, the
   // node will start without it.
   bool drained = false;
-  std::string fault = {};  // model/disk_fault.h; an older release reports none
+  std::string fault = {};  // model/disk_fault.h
   friend bool operator==(const DiskReport&, const DiskReport&) = default;
 };
 

@@ -4,8 +4,8 @@
 // internal/core/wire/routes.md for the routes.
 //
 // Decoders check sizes before storing values and ignore unknown fields, because a newer release may
-// send more. Any other problem returns invalid_argument naming the field. Fields that an older
-// release does not send are optional, and their comments say what absence means. Golden file:
+// send more. Any other problem returns invalid_argument naming the field. Some fields are
+// optional, and their comments say what absence means. Golden file:
 // testdata/wire/move_messages.ndjson.
 #include <cstdint>
 #include <optional>
@@ -52,7 +52,7 @@ struct FreezeRequest {
   friend bool operator==(const FreezeRequest&, const FreezeRequest&) = default;
 };
 struct FreezeAnswer {
-  std::optional<FreezeToken> token;  // absent: an older source, which has no fence
+  std::optional<FreezeToken> token;  // absent: the source has no fence
   std::uint64_t ttl_ms = 0;
   std::optional<Listing> listing;  // set when arming; taken under the produce lock
   friend bool operator==(const FreezeAnswer&, const FreezeAnswer&) = default;
@@ -113,9 +113,9 @@ struct MoveReports {
   DiskUse disk = {};
   NodeRelease release = {};
   std::uint64_t partitions_missing = 0;  // that the node owns, and whose files it cannot find
-  // Absent: a release before feature level 5, or the ingress WAL is not open.
+  // Absent: the ingress WAL is not open.
   std::optional<IngressStatus> ingress = {};
-  std::optional<HostStatus> host = {};  // absent: a release before 0.12.0
+  std::optional<HostStatus> host = {};  // absent: the node waits for the feature level
   friend bool operator==(const MoveReports&, const MoveReports&) = default;
 };
 
@@ -127,7 +127,7 @@ struct HeartbeatAgeAnswer {
   friend bool operator==(const HeartbeatAgeAnswer&, const HeartbeatAgeAnswer&) = default;
 };
 
-// The current load of a move's source, which the destination polls. Needs feature level 4.
+// The current load of a move's source, which the destination polls.
 struct SourceStatus {
   std::uint64_t bytes = 0;                   // of the partition; 0 if it is not open
   std::uint64_t write_bytes_per_second = 0;  // into the partition
@@ -137,7 +137,7 @@ struct SourceStatus {
   friend bool operator==(const SourceStatus&, const SourceStatus&) = default;
 };
 
-// Whether the source of an ended move has yet to sweep its copy. Needs feature level 4.
+// Whether the source of an ended move has yet to sweep its copy.
 struct SweepStatus {
   bool pending = false;
   friend bool operator==(const SweepStatus&, const SweepStatus&) = default;

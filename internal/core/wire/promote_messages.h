@@ -9,15 +9,11 @@
 #include <string_view>
 #include <vector>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/operations/listing.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
 
 namespace narad::wire {
-
-// The feature level from which nodes serve the call and read the marker of such a copy.
-inline constexpr std::uint64_t kPromoteFeatureLevel = kRecoveryFeatureLevel;
 
 struct PromoteRequest {
   TopicPartition partition;

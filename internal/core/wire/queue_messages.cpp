@@ -90,7 +90,8 @@ std::string encode(const PeekCall& call) {
   if (!call.range.is_search()) return out.take();
   put_filter(out, call.range.filter);
   out.u8(call.range.counts ? 1 : 0);
-  if (call.range.counts && call.range.grouping == Grouping::values) out.u8(1);
+  // Without this byte, release 0.15.0 would group the causes by Grouping::long_numbers.
+  if (call.range.counts) out.u8(1);
   return out.take();
 }
 
@@ -104,7 +105,6 @@ Result<PeekCall> decode_peek(std::string_view body) {
   if (in.has_trailer()) {
     call.range.filter = take_filter(in);
     call.range.counts = in.flag();
-    if (call.range.counts && in.has_trailer() && in.flag()) call.range.grouping = Grouping::values;
   }
   if (call.range.records_max > kPeekRecordsMax || call.range.bytes_max > PeekRange().bytes_max) {
     in.fail();
@@ -125,7 +125,6 @@ std::string encode(const PeekPage& page) {
     out.number(peeked.deliveries);
     out.number(peeked.wait_ms);
   }
-  // The rest needs feature level 13.
   const auto has_more = [](const PeekedRecord& r) {
     return r.behind_key || r.holder || !r.reason.empty();
   };

@@ -1,6 +1,6 @@
 #pragma once
 // Binary bodies of the calls with which a node lists, finds or changes the messages of a topic on
-// other nodes, in the style of broker_messages.h. They need feature level 10. Pure.
+// other nodes, in the style of broker_messages.h. Pure.
 #include <string>
 #include <string_view>
 
@@ -29,7 +29,7 @@ struct WalWaitCall {
   std::string topic;
   Incarnation incarnation{0};
   std::uint32_t wait_ms = 0;
-  // Level 13. The answer then has the bit kMirrorMayRepeat if the receiver is about to dispatch
+  // The answer then has the bit kMirrorMayRepeat if the receiver is about to dispatch
   // another node's messages again, and kWalMayRepeat if its crash could repeat its own.
   bool asks_for_repeats = false;
 };
@@ -46,12 +46,12 @@ struct PurgeCall {
   Incarnation incarnation{0};
   RaftIndex ownership{0};  // Assignment::owned_by_move when `end` was read
   std::optional<Offset> end = {};
-  bool forgets_ids = false;  // level 13
+  bool forgets_ids = false;
 };
 std::string encode(const PurgeCall& call);
 Result<PurgeCall> decode_purge(std::string_view body);
 
-// Level 14. Settles the records of one page of a search. As in a purge, a call without `end`
+// Settles the records of one page of a search. As in a purge, a call without `end`
 // changes nothing, and no call reaches the records from `end` on. The filter is never empty.
 struct DiscardCall {
   TopicPartition partition;
@@ -73,8 +73,6 @@ Result<DiscardCall> decode_discard(std::string_view body);
 std::string encode(const DiscardProgress& progress);
 Result<DiscardProgress> decode_discard_progress(std::string_view body);
 
-// These three need feature level 12.
-//
 // The answer is a PeekPage. It covers every record that was committed before the call.
 struct SearchCall {
   TopicPartition partition;
@@ -102,8 +100,7 @@ struct WaitSpanCall {
 std::string encode(const WaitSpanCall& call);
 Result<WaitSpanCall> decode_wait_span(std::string_view body);
 
-// The answer counts the unsettled records that the retention would delete. The receiver must
-// support feature level 13.
+// The answer counts the unsettled records that the retention would delete.
 struct ExpiringCall {
   TopicPartition partition;
   Incarnation incarnation{0};
@@ -114,7 +111,7 @@ Result<ExpiringCall> decode_expiring(std::string_view body);
 std::string encode(const ExpiringCount& count);
 Result<ExpiringCount> decode_expiring_count(std::string_view body);
 
-// Level 13. Lists the busiest keys of a fair topic's partition.
+// Lists the busiest keys of a fair topic's partition.
 struct KeysCall {
   TopicPartition partition;
   Incarnation incarnation{0};

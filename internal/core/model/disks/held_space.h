@@ -8,13 +8,13 @@
 namespace narad {
 
 struct HeldSpace {
+  // The values are sent to other nodes.
   enum class By : std::uint8_t {
     nothing,
     message,     // an unsettled one
     child,       // that has not copied the record at `offset`
     unreadable,  // a damaged record, which a repair may still restore
-    delayed,     // messages that could not be carried
-    many,        // unsettled messages whose copies would gain too little
+    many = 5,    // unsettled messages whose copies would gain too little
     no_room,     // unsettled messages whose copies do not fit on the disks
     window,      // the deduplication window
     failure,     // the owner's last attempt has failed, for the reason in `detail`

@@ -7,7 +7,6 @@
 
 namespace narad {
 
-// Nodes of release 0.12.0 and before recognise these errors by this prefix.
 inline constexpr std::string_view kStoreErrorMark = "object store: ";
 
 inline Error store_error(Errc code, std::string_view why) {

@@ -1,10 +1,9 @@
 #pragma once
 // What a message carries besides its id, key and payload: headers, a delay, a deduplication id, and
 // where it was dead-lettered from. The WAL, the logs and the calls between nodes treat the encoded
-// form as opaque bytes, which are empty for a message without attributes. Needs feature level 10.
-// Pure.
+// form as opaque bytes, which are empty for a message without attributes. Pure.
 //
-//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id; from feature level 13 also
+//   u8 flags: 1 has a delay, 2 returned, 4 has a deduplication id,
 //     8 is a copy, 16 has receives, 32 carried, 64 has a chosen key
 //   with a delay: i64 due time in Unix ms, varint delay in ms
 //   varint number of origins, each {string topic, u64 incarnation, varint partition, varint offset,
@@ -33,11 +32,11 @@ namespace narad {
 inline constexpr std::size_t kHeadersMax = 64;
 inline constexpr std::size_t kHeaderNameBytesMax = 256;
 inline constexpr std::size_t kHeadersBytesMax = 32 << 10;  // of all names and values
-// From feature level 13 on, SQS and the JSON batches let headers use what the payload leaves of its
-// 1 MiB. This is the limit on both together.
+// SQS and the JSON batches let headers use what the payload leaves of its 1 MiB. This
+// is the limit on both together.
 inline constexpr std::size_t kHeadersAndPayloadBytesMax = (1 << 20) + kHeadersBytesMax;
 inline constexpr std::chrono::milliseconds kMessageDelayMax = std::chrono::days(365);
-// A longer delay needs feature level 12, because earlier releases take it for damage.
+// The longest wait that version 2 of `consumer.deliveries` holds.
 inline constexpr std::chrono::milliseconds kShortDelayMax = std::chrono::days(7);
 // A message remembers this many dead-letter topics in a chain. The latest are kept.
 inline constexpr std::size_t kOriginsOfMessageMax = 8;
@@ -66,14 +65,15 @@ struct DeadLetterOrigin {
   std::string detail;     // the consumer's reason; may be empty
   std::uint32_t deliveries = 0;
   UnixMillis produced_at{0};
-  std::uint32_t uncounted_receives = 0;  // that were no deliveries; needs feature level 13
+  std::uint32_t uncounted_receives = 0;  // that were no deliveries
 
   std::string_view reason() const { return rejected ? "rejected" : "max_deliveries"; }
   friend bool operator==(const DeadLetterOrigin&, const DeadLetterOrigin&) = default;
 };
 
 // The original of a delayed message that was appended to its partition again, so that the segment
-// of the original could be freed. Needs feature level 13.
+// of the original could be freed. Only clusters at feature level 13 wrote such records, which logs
+// and buckets may still hold.
 struct CarriedFrom {
   Offset offset{0};
   UnixMillis commit_time{0};
@@ -90,7 +90,7 @@ struct MessageAttributes {
   std::string deduplication_id = {};
   // It describes one record. A copy in another partition must not have it.
   std::optional<CarriedFrom> carried = {};
-  // The producer has chosen the key, although it looks like a generated one. Needs level 13.
+  // The producer has chosen the key, although it looks like a generated one.
   bool chosen_key = false;
   friend bool operator==(const MessageAttributes&, const MessageAttributes&) = default;
 };

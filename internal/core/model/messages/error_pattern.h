@@ -8,20 +8,14 @@
 #include <string>
 #include <string_view>
 
-#include "internal/core/model/feature_level.h"
-
 namespace narad {
 
 enum class Grouping : std::uint8_t {
-  // Feature level 13: hides the words that have four or more digits.
+  // Hides the words that have four or more digits. A stored redrive may filter by such a cause.
   long_numbers,
-  // Feature level 14: hides numbers, ids, addresses, paths and quoted values.
+  // Hides numbers, ids, addresses, paths and quoted values.
   values,
 };
-
-constexpr Grouping grouping_at(std::uint64_t feature_level) {
-  return feature_level >= kDiscardFeatureLevel ? Grouping::values : Grouping::long_numbers;
-}
 
 // Both groupings keep what looks like an error code.
 std::string pattern_of(std::string_view detail, Grouping grouping);

@@ -23,7 +23,7 @@ struct Message {
   std::string key;           // any bytes; empty: the message has no key
   UnixMillis accepted_at{0};
   Payload payload;
-  // Both are empty below feature level 10.
+  // Both are empty in the WALs and logs that were written below feature level 10.
   MessageId id = {};
   std::string attributes = {};  // encoded (attributes.h)
 
@@ -64,7 +64,7 @@ struct CommitBatch {
   bool rerouted = false;          // from another home partition; never deduplicated here
   std::vector<CommitRecord> records;
   // The sender cannot vouch for the origin's earlier records. The batch is checked for duplicates,
-  // but does not raise the origin's mark. Needs feature level 7.
+  // but does not raise the origin's mark.
   bool keeps_mark = false;
   CommitStep step = CommitStep::produce;
 };

@@ -59,15 +59,14 @@ struct AckedRun {
 struct Listing {
   RaftIndex move_id{0};
   Incarnation incarnation{0};
-  LogId log{0};                         // 0: an older source, or the partition was never used
+  LogId log{0};                         // 0: not named, or the partition was never used
   std::optional<UnixMillis> listed_at;  // by the owner's clock
   Offset frontier{0};                   // the lowest offset that is not settled
   // Ascending, disjoint runs above the frontier. Those after the first kAckedRunsMax are sent
-  // packed, which nodes below feature level 10 ignore. Messages in runs that do not arrive are
-  // delivered again.
+  // packed. Messages in runs that do not arrive are delivered again.
   std::vector<AckedRun> acked_ahead;
-  // The content of `consumer.deliveries`, which the destination verifies. Empty below feature level
-  // 5, and if there is nothing to tell.
+  // The content of `consumer.deliveries`, which the destination verifies. Empty if there is
+  // nothing to tell.
   std::string deliveries;
   // The content of `consumer.leases`, during the freeze. Otherwise empty.
   std::string leases;
@@ -79,7 +78,7 @@ struct Listing {
   std::optional<std::uint64_t> marker_age_ms;  // measured on the source, so skew does not matter
   std::uint64_t bytes_per_second = 0;          // recent write rate
   // Identifies the opening of the log that produced this listing; a later opening may have found a
-  // different disk. 0: an older source, or a partition that was never used.
+  // different disk. 0: the source does not say, or a partition that was never used.
   std::uint64_t opening = 0;
   // Older segments did not fit in this response and must be requested separately.
   bool older_left_out = false;

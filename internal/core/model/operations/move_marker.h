@@ -60,7 +60,7 @@ struct MoveMarker {
   std::optional<UnixMillis> durable_at;  // absent: written by an older release
   std::vector<ChildLink> links;
   MoveReceipt receipt;
-  std::optional<AcceptedLoss> accepted_loss = {};  // written from feature level 3 on
+  std::optional<AcceptedLoss> accepted_loss = {};
   friend bool operator==(const MoveMarker&, const MoveMarker&) = default;
 };
 inline constexpr const char* kMoveMarkerFileName = "move.marker";

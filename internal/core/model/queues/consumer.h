@@ -15,7 +15,7 @@ inline constexpr std::size_t kClientNameBytesMax = 128;
 inline constexpr std::uint64_t kIdleUnknown = UINT32_MAX;  // as SeenConsumer::idle_ms
 inline constexpr std::size_t kHolderBytesMax = 256;        // of its three texts together
 
-// The fields are those of a SeenConsumer. Leases have one from feature level 13 on.
+// The fields are those of a SeenConsumer.
 struct Holder {
   std::string user;
   std::string client;

@@ -1,6 +1,6 @@
 #pragma once
 // The values with which a fair topic chooses its next message, within a partition and between
-// partitions. They need feature level 13. Pure. See docs/internals/fair.md.
+// partitions. Pure. See docs/internals/fair.md.
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -113,13 +113,13 @@ struct FairOffer {
 
 // Limits a consume to the messages whose turn it is.
 struct FairTerms {
+  // The values are sent to other nodes.
   enum class Turn : std::uint8_t {
     // The owner applies the rule to its own partitions. No leader may rank behind `worst`.
     own,
-    own_spare,  // the same, and each lease is a spare turn among its keys
-    // The caller applies the rule. These two need feature level 14.
-    leader,  // for the leaders, until they rank behind `worst`
-    spare,   // for the keys that are due in the priority of `worst`, which is the leader's rank
+    // The caller applies the rule.
+    leader = 2,  // for the leaders, until they rank behind `worst`
+    spare,       // for the keys that are due in the priority of `worst`, which is the leader's rank
   };
   FairRank worst{kLastPriority, UINT32_MAX};
   Turn turn = Turn::own;
@@ -127,7 +127,7 @@ struct FairTerms {
 
   // Leases nothing, and only asks for the offer.
   static constexpr FairTerms probe() { return {{0, 0}}; }
-  bool is_spare() const { return turn == Turn::own_spare || turn == Turn::spare; }
+  bool is_spare() const { return turn == Turn::spare; }
   friend bool operator==(const FairTerms&, const FairTerms&) = default;
 };
 

@@ -20,7 +20,8 @@ struct Tenant {
 };
 Tenant tenant_of(std::string_view key, std::string_view attributes);
 
-// Whether the key has the form of those that contract 2 generates for messages without one.
+// Whether the key has the form of those that releases up to 0.15.0 generated for messages without
+// one. Such messages are still stored, and each would otherwise be a tenant of a fair topic.
 bool looks_generated(std::string_view key);
 
 struct KeyScan {

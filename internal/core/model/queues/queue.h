@@ -61,10 +61,8 @@ struct PeekRange {
   std::uint32_t records_max = 1;
   std::uint64_t bytes_max = 4 << 20;  // one record may exceed it
   std::optional<MessageState> state = {};
-  // Another node needs feature level 13 for these two.
   MessageFilter filter = {};
   bool counts = false;  // the page has the causes of the records, and not the records
-  Grouping grouping = Grouping::long_numbers;  // of those causes
 
   bool is_search() const { return counts || !filter.empty(); }
 };
@@ -86,8 +84,7 @@ struct MessageChange {
   MessageId id;                                         // a record with another id is left alone
   std::vector<Offset> offsets;                          // at most kSearchIdsMax
   std::optional<std::chrono::milliseconds> delay = {};  // from now; unset: settle them
-  bool force = false;    // with a delay: end a lease; needs feature level 13
-  bool carried = false;  // they are settled because they have copies; never sent to another node
+  bool force = false;                                   // with a delay: end a lease
 };
 
 // The reasons why a message cannot be rescheduled.
@@ -106,9 +103,8 @@ struct PeekedRecord {
   MessageState state = MessageState::ready;
   std::uint32_t deliveries = 0;  // so far, including a live lease
   std::uint64_t wait_ms = 0;     // until its lease or its delay ends
-  bool behind_key = false;       // it is ready, but its key is not; needs feature level 13
-  // So do these two.
-  std::string reason = {};  // of its last nack or reject
+  bool behind_key = false;       // it is ready, but its key is not
+  std::string reason = {};       // of its last nack or reject
   HolderPtr holder = {};
 };
 

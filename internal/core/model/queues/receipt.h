@@ -40,7 +40,7 @@ enum class SettleMode : std::uint8_t {
   // Gives the message back. Unlike a nack, the lease does not count as a delivery, and the message
   // is available again at once, unless there is a delay.
   release,
-  reject,  // sends the message to the dead-letter topic; needs feature level 10
+  reject,  // sends the message to the dead-letter topic
 };
 
 // The longest lease that a request may ask for.
@@ -56,15 +56,13 @@ struct Settlement {
       : mode(m), delay(d) {}
   SettleMode mode;
   // The wait before the next delivery, 0 to kRedeliveryDelayMax. For a nack, it replaces the
-  // topic's backoff. A release needs feature level 13 for it.
+  // topic's backoff.
   std::optional<std::chrono::milliseconds> delay;
-  // The other fields need feature level 10.
-  //
   // Only for an extend: the lease's new length, in place of the topic's visibility timeout.
   std::optional<std::chrono::milliseconds> visibility;
   // Only for an ack or an extend: it may succeed after the lease has ended.
   bool late = false;
-  std::string reason;  // for a reject, and from feature level 13 on for a nack; may be empty
+  std::string reason;  // for a reject or a nack; may be empty
 
   bool snoozes() const { return mode == SettleMode::release && delay; }
   bool needs_queue_level() const { return mode == SettleMode::reject || visibility || late; }

@@ -1,6 +1,6 @@
 #pragma once
 // A redrive moves the messages of a dead-letter topic back to their sources, or to another topic.
-// The dead-letter topic's row holds it, so it continues on any node. Needs feature level 10. Pure.
+// The dead-letter topic's row holds it, so it continues on any node. Pure.
 #include <array>
 #include <cstdint>
 #include <string>
@@ -38,10 +38,10 @@ struct RedriveOrder {
   std::vector<Offset> ends;
   std::vector<std::uint32_t> unavailable;  // partitions left out because their owners were down
   // If there are any, only the messages with these ids are moved. The ids are texts, and are
-  // forgotten when the topic's next redrive starts. Needs feature level 12.
+  // forgotten when the topic's next redrive starts.
   std::vector<std::string> ids = {};
   std::vector<std::string> missing_ids = {};  // those of `ids` that were not found at the start
-  MessageFilter filter = {};                  // needs feature level 13
+  MessageFilter filter = {};
   friend bool operator==(const RedriveOrder&, const RedriveOrder&) = default;
 };
 

@@ -1,6 +1,6 @@
 #pragma once
 // What a partition's deduplication window depends on, apart from its log. The journal of leases
-// stores it from feature level 13 on. Pure.
+// stores it. Pure.
 #include <algorithm>
 #include <vector>
 

@@ -1,6 +1,6 @@
 #pragma once
 // Annotations are named texts that are stored with a topic, and that the broker does not interpret.
-// The SQS endpoint keeps a queue's tags and attributes in them. They need feature level 11. Pure.
+// The SQS endpoint keeps a queue's tags and attributes in them. Pure.
 #include <string>
 #include <vector>
 

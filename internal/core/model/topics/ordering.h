@@ -1,6 +1,6 @@
 #pragma once
 // The settings by which a topic stores each message once, and delivers the messages of a key in
-// order. They need feature level 12. Pure. See docs/internals/ordering.md.
+// order. Pure. See docs/internals/ordering.md.
 #include <cstdint>
 #include <optional>
 #include <string_view>

@@ -23,7 +23,7 @@ struct RemoteLog {
   std::uint64_t last = 0;  // the id of the object that ends at `end`
   std::uint64_t segments = 0;
   std::uint64_t bytes = 0;
-  // The rest needs feature level 12. Within [fork_from, fork_to), the store also has records of
+  // Within [fork_from, fork_to), the store also has records of
   // another history. No object there is deleted until an operator has released the fork.
   Offset fork_from{0};
   Offset fork_to{0};

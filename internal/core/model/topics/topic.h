@@ -115,12 +115,12 @@ struct Topic : TopicSettings<> {
   std::vector<Redrive> redrives = {};
   Annotations annotations = {};
   // The user who named the dead-letter topic, and whose right to produce to it counts. Empty if
-  // that is not known, as below feature level 12 and without security.
+  // that is not known, as without security, or for a link from before feature level 12.
   std::string dead_letter_user = {};
   // With a window, the partition count is fixed, and no message passes through an ingress WAL.
   Ordering ordering = {};
   // Children only: the attach offsets that have become 0 while the partition kept its records. It
-  // may be shorter than `attach_offsets`, and hold kLostAttachOffset. Needs feature level 13.
+  // may be shorter than `attach_offsets`, and hold kLostAttachOffset.
   std::vector<Offset> former_attach_offsets = {};
 
   // Returns the age at which segments are deleted, or 0. They outlast a shorter retention if they
