@@ -8,7 +8,7 @@ import {isPaused, isUnattended, problems, queuesOf, relations, tags} from './mar
 import {mayOnSomeTopic, maySeeCluster} from './rights.js';
 import {currentRoute, go, setParameter, topicLink} from './route.js';
 import {createTopic} from './topic-actions.js';
-import {button, empty, note, readFailure, section, showFirstPage, table, unanswered} from './widgets.js';
+import {button, empty, readFailure, section, showFirstPage, table, unanswered} from './widgets.js';
 
 /** @type {{name: string, title: string, test: (queue: Queue) => boolean}[]} */
 const KINDS = [
