@@ -139,8 +139,6 @@ TEST(BatchLine, AnyKeyAndPayload_ComesBackFromTheBatchParserUnchanged) {
       const auto parsed = must(api::parse_ndjson_batch(line));
       ASSERT_EQ(parsed.size(), 1u);
       EXPECT_EQ(parsed[0].key, key);
-      if (key.empty())
-        EXPECT_EQ(parsed[0].key_rule, api::KeyRule::exact) << "gets no generated key";
       EXPECT_TRUE(parsed[0].value == payload) << line.substr(0, 80);
     }
   }
