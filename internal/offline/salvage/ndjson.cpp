@@ -63,7 +63,7 @@ Result<std::string> batch_line(const Record& record, UnixMillis now) {
   }
   json::Writer line;
   line.begin_object();
-  // For an empty or missing `key`, a broker may generate one. It takes `key_base64` as it is.
+  // The format of these lines has an empty key as `key_base64` too.
   if (!record.key.empty() && is_utf8(record.key)) {
     line.member("key", record.key);
   } else {
