@@ -34,7 +34,7 @@ struct RetryPatch {
   std::optional<std::string> dead_letter_topic = {};
   std::optional<std::uint32_t> redelivery_backoff_percent = {};
   std::optional<std::int64_t> redelivery_backoff_max_ms = {};
-  // Who names the dead-letter topic. Needs feature level 12.
+  // Who names the dead-letter topic.
   std::string dead_letter_user = {};
 };
 
@@ -42,21 +42,20 @@ struct RetryPatch {
 // that can receive them (Member::receives()). If there are none, the partitions stay unassigned.
 // The partitions of a replicated topic are always placed (replica_rules.h).
 //
-// topic_settings.h has the feature levels of the settings in this command and the next.
 struct CreateTopic : TopicSettings<> {
   std::string name = {};
   Incarnation incarnation{0};  // 64 random bits, drawn by the proposer; never 0
   std::uint32_t partitions = 0;
   std::int64_t created_at_s = 0;           // by the proposer's clock
   std::optional<std::string> schema = {};  // becomes version 1
-  bool strict_schema = false;              // SchemaVersion::strict; needs feature level 5
+  bool strict_schema = false;              // SchemaVersion::strict
   RetryPatch retries = {};
-  // Refuses a name that differs from an existing one only in letter case. Needs feature level 5.
+  // Refuses a name that differs from an existing one only in letter case.
   bool check_letter_case = false;
-  std::uint32_t replication_factor = 0;      // 0: one copy
-  std::uint32_t min_in_sync = 0;             // 0: 2, or 1 with one copy
-  std::vector<Annotation> annotations = {};  // need feature level 11
-  Ordering ordering = {};                    // a replica child gets its parent's
+  std::uint32_t replication_factor = 0;  // 0: one copy
+  std::uint32_t min_in_sync = 0;         // 0: 2, or 1 with one copy
+  std::vector<Annotation> annotations = {};
+  Ordering ordering = {};  // a replica child gets its parent's
 };
 
 // Changes the settings that are present. The partition count may only grow; new partitions are
@@ -71,18 +70,18 @@ struct UpdateTopic : TopicSettings<std::optional> {
   // The leader then moves the replicas. A higher min_in_sync waits for them, as
   // Topic::pending_min_in_sync. If the topic had one copy, its moves end.
   std::optional<std::uint32_t> replication_factor = {};
-  AnnotationPatch annotations = {};  // needs feature level 11
+  AnnotationPatch annotations = {};
   OrderingPatch ordering = {};
 };
 
 // Creates a topic whose records are in the object store, with one remote log for each partition. A
-// log that has an end becomes active. Needs feature level 12.
+// log that has an end becomes active.
 struct AdoptTopic {
   CreateTopic topic;
   std::vector<RemoteLog> logs;
 };
 
-// Sets State::expiry_since, unless it is set. Needs feature level 12.
+// Sets State::expiry_since, unless it is set.
 struct StartExpiry {
   UnixMillis now{0};  // by the proposer's trusted clock
 };
@@ -99,11 +98,11 @@ struct PutSchema {
   Incarnation incarnation{0};
   std::uint32_t version = 0;
   std::string schema;
-  bool strict = false;  // SchemaVersion::strict; needs feature level 5
+  bool strict = false;  // SchemaVersion::strict
 };
 
 // ---- fan-out
-// These commands need feature level 4. fanout_rules.h has the rules that they check.
+// fanout_rules.h has the rules that these commands check.
 
 // A new link from a parent to a child.
 struct NewLink {
@@ -124,8 +123,8 @@ struct AttachChild {
   std::string name;
   Incarnation incarnation{0};
   NewLink link;
-  // The epoch of the child's present link to that parent, which the new one replaces. Needs feature
-  // level 12. From level 13 on, if it is also the new epoch, only lost attach offsets are replaced.
+  // The epoch of the child's present link to that parent, which the new one replaces. If it is also
+  // the new epoch, only lost attach offsets are replaced.
   std::string replaces = {};
 };
 
@@ -159,8 +158,6 @@ struct AssignPartition {
   std::string disk;
 };
 
-inline constexpr std::uint64_t kMarkUsedVersionFeatureLevel = 4;
-
 // Sets Assignment::used, before the owner writes the partition's first frame. Node and disk must be
 // the owner's, and `log` the assignment's. Repeating it changes nothing.
 struct MarkUsed {
@@ -169,9 +166,9 @@ struct MarkUsed {
   PartitionId partition{0};
   std::string node;
   std::string disk;
-  LogId log{0};  // Assignment::log; any other value than 0 needs feature level 3
+  LogId log{0};  // Assignment::log
   // Assignment::changed_at when the owner created the log, or 0 for any. A partition that was given
-  // away and back since then may have lost that directory. Needs kMarkUsedVersionFeatureLevel.
+  // away and back since then may have lost that directory.
   RaftIndex version{0};
 };
 
@@ -184,16 +181,16 @@ struct RegisterMember {
   std::string boot_id;
   std::vector<std::string> disks;
   UnixMillis now{0};  // the leader's clock
-  // Its release. Needs feature level 2; see set_release() in features.h.
+  // Its release.
   std::string version = {};
   std::uint64_t feature_level = 0;
-  // The path of each disk, or none. Needs feature level 4; see set_disk_paths() in features.h.
+  // The path of each disk, or none.
   std::vector<std::string> disk_paths = {};
-  // The fault of each disk, or none. Needs feature level 6; see set_disk_faults() in features.h.
+  // The fault of each disk, or none. See set_disk_faults() in features.h.
   std::vector<std::string> disk_faults = {};
-  std::string zone = {};  // needs feature level 8; see set_zone() in features.h
-  RaftIndex outlived{0};  // needs feature level 12; a lower value than the stored one is ignored
-  std::string store_fault = {};  // needs feature level 12
+  std::string zone = {};
+  RaftIndex outlived{0};  // a lower value than the stored one is ignored
+  std::string store_fault = {};
 };
 
 // Records a heartbeat for each live member in `ids`. Dead and unknown members are ignored.
@@ -262,14 +259,14 @@ struct SetUserPassword {
   UnixMillis now{0};
 };
 
-// Gives a user one more access key, whose id no user may have. Needs feature level 11.
+// Gives a user one more access key, whose id no user may have.
 struct AddAccessKey {
   std::string username;
   RaftIndex version{0};
   AccessKey key;
 };
 
-// Needs feature level 11. It names no version, because the id is unique.
+// It names no version, because the id is unique.
 struct RemoveAccessKey {
   std::string username;
   std::string id;
@@ -291,7 +288,7 @@ struct DeleteUser {
 // used is given to the target immediately, because there is nothing to copy.
 //
 // A replicated partition moves to `replicas` instead (replica_move_rules.h), and the target is
-// ignored. That needs feature level 8.
+// ignored.
 struct SetTarget {
   std::string name;
   Incarnation incarnation{0};
@@ -369,7 +366,7 @@ struct ClearTarget {
 };
 
 // Gives up the records of a used partition, and assigns it, unused, to a member that can receive
-// it. The owner may stay the same. A running move ends. Needs feature level 3.
+// it. The owner may stay the same. A running move ends.
 //
 // The assignment and its owner's row must be as the proposer checked them, so a late entry cannot
 // reset a partition whose owner has returned or restarted. Repeating it returns done.
@@ -388,7 +385,7 @@ struct ResetPartition {
   std::string reason;  // for the history: operator if the target was named, and otherwise reset
   std::string why;     // for the history
   UnixMillis now{0};
-  // Keeps Assignment::remote, so that the new log continues after it. Needs feature level 9.
+  // Keeps Assignment::remote, so that the new log continues after it.
   bool from_store = false;
 };
 
@@ -397,7 +394,7 @@ struct ResetPartition {
 // uses its own configuration.
 struct SetMoveRate {
   std::optional<std::uint64_t> bytes_per_second;
-  bool gentle = false;  // sets State::moves_gentle; excludes a rate, and needs feature level 4
+  bool gentle = false;  // sets State::moves_gentle; excludes a rate
 };
 
 // Pauses or resumes one move. A later move of the same partition is not affected.
@@ -452,7 +449,7 @@ struct SetDiskDraining {
   bool draining = false;
 };
 
-// Adds a row to State::deletions. Needs feature level 13.
+// Adds a row to State::deletions.
 struct RememberDeletion {
   Incarnation incarnation{0};  // of the topic
   std::string message_id;

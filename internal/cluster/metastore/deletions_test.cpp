@@ -3,7 +3,6 @@
 #include <gtest/gtest.h>
 
 #include "internal/cluster/metastore/rules/apply.h"
-#include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/metastore/storage/snapshot.h"
 #include "pkg/base/text.h"
 
@@ -12,7 +11,7 @@ namespace {
 
 class RememberedDeletions : public ::testing::Test {
  protected:
-  RememberedDeletions() { state.feature_level = kMachineFaultsFeatureLevel; }
+  RememberedDeletions() { state.feature_level = kSupportedFeatureLevel; }
   bool remember(std::int64_t before) {
     const Command command = RememberDeletion{Incarnation(1), to_string(id), UnixMillis(before)};
     return metastore::apply(state, state.applied.next(), command).done();
@@ -70,10 +69,7 @@ TEST_F(RememberedDeletions, Snapshot_CarriesThem) {
   EXPECT_TRUE(drops(copy_at(8999)));
 }
 
-TEST_F(RememberedDeletions, Command_NeedsATimeAndItsLevel) {
-  EXPECT_FALSE(remember(0));
-  EXPECT_EQ(level_needed(RememberDeletion{}), kMachineFaultsFeatureLevel);
-}
+TEST_F(RememberedDeletions, Command_NeedsATime) { EXPECT_FALSE(remember(0)); }
 
 }  // namespace
 }  // namespace narad::metastore

@@ -426,12 +426,15 @@ Metastore::Metastore(std::unique_ptr<Impl> impl) : impl_(std::move(impl)) {}
 Metastore::~Metastore() = default;
 
 // A sole voter waits until it leads and has applied its log, and so has every command that it ever
-// reported as done.
+// reported as done. Any other replica applies its log as far as the stored commit index.
 Task<Result<void>> Metastore::Impl::await_start() {
   const raftnode::Status status = raft->status();
   const bool only_voter =
       status.configuration.voter_count() == 1 && status.configuration.is_voter(status.replica);
-  if (!only_voter) co_return ok();
+  if (!only_voter) {
+    (void)co_await raft->wait_applied(status.commit, options.propose_deadline);
+    co_return ok();
+  }
   const Deadline until = Deadline::after(env, options.propose_deadline);
   for (;;) {
     auto reached = co_await barrier(options.raft.tick);
@@ -534,6 +537,7 @@ LeaderView Metastore::leader() const {
 
 ApplyStats Metastore::apply_stats() const { return impl_->stats; }
 void Metastore::node_exited(const std::string& node) { impl_->raft->node_exited(node); }
+Task<Result<void>> Metastore::sync_state() { return impl_->make_durable(impl_->view->applied); }
 raftnode::Status Metastore::raft_status() const { return impl_->raft->status(); }
 raft::ReplicaId Metastore::replica() const { return impl_->raft->replica(); }
 std::optional<raft::ReplicaId> Metastore::replica_of(const std::string& node) const {

@@ -84,8 +84,9 @@ struct ApplyStats {
 class Metastore final : public Proposer {
  public:
   // Opens or creates the store in `directory` (<data>/metastore), checks it, and publishes its
-  // state. When this returns, a group of one has applied every command that it ever reported as
-  // done. If the files are damaged, returns data_loss with recovery steps and changes nothing.
+  // state. When this returns, the replica has applied the entries that it knows to be committed. In
+  // a group of one, that includes every command that it ever reported as done. If the files are
+  // damaged, returns data_loss with recovery steps and changes nothing.
   static Task<Result<std::unique_ptr<Metastore>>> open(Env& env, std::string directory,
                                                        MetastoreOptions options);
   ~Metastore() override;  // REQUIRES: close() has returned, or the node was killed
@@ -109,6 +110,8 @@ class Metastore final : public Proposer {
   void node_exited(const std::string& node);  // see RaftNode
 
   // ---- for membership
+  // Returns once the state database has synced everything that view() shows now.
+  Task<Result<void>> sync_state();
   raftnode::Status raft_status() const;
   raft::ReplicaId replica() const;
   std::optional<raft::ReplicaId> replica_of(const std::string& node) const;

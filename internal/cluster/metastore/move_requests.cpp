@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/names.h"
 #include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/text.h"
@@ -56,9 +55,7 @@ Task<Result<StartAnswer>> pin_in_place(Proposer& proposer, MoveRequest request,
   const bool is_refused = answer.outcome == StartOutcome::refused ||
                           (row.moving() && request.max_bytes_per_second != 0 &&
                            request.max_bytes_per_second != row.move_rate);
-  if (is_refused || (row.moving() ? row.pin_on_arrival : row.pinned) ||
-      proposer.view()->feature_level < kPlansFeatureLevel)
-    co_return answer;
+  if (is_refused || (row.moving() ? row.pin_on_arrival : row.pinned)) co_return answer;
   Command pin = SetPins{partition.topic, row.incarnation, {partition.partition.value()}, true};
   NARAD_CO_TRY(require_done(co_await proposer.propose(std::move(pin))));
   co_return answer;

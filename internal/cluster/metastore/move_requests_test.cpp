@@ -174,7 +174,7 @@ TEST(StartMove, WithoutADisk_TheOneWithTheFewestPartitionsIsTaken) {
 TEST(StartMove, WhatIsThereOrOnItsWay_IsPinnedOnce) {
   Requests w;
   ASSERT_TRUE(
-      w.log.run(RaiseFeatureLevel{kPlansFeatureLevel, w.log.truth().versions.members}).done());
+      w.log.run(RaiseFeatureLevel{kSupportedFeatureLevel, w.log.truth().versions.members}).done());
   for (int i = 0; i < 2; ++i) EXPECT_EQ(w.start("s").value().outcome, StartOutcome::there);
   EXPECT_TRUE(w.log.row().pinned);
   w.log.set_target("d");

@@ -1,6 +1,6 @@
 #pragma once
-// The commands for plans and pins, which are part of Command (command.h). All need
-// kPlansFeatureLevel. Pure values. plan_rows.h describes the life of a plan.
+// The commands for plans and pins, which are part of Command (command.h).
+// Pure values. plan_rows.h describes the life of a plan.
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -24,7 +24,7 @@ struct PlanEntry {
   std::string from_disk{};
   bool was_pinned = false;
   // The further replicas of a replicated partition, in order of preference: where the plan puts
-  // them, and where they were. They need feature level 8.
+  // them, and where they were.
   std::vector<PartitionReplica> to_followers{};
   std::vector<PartitionReplica> from_followers{};
   friend bool operator==(const PlanEntry&, const PlanEntry&) = default;

@@ -1,5 +1,5 @@
 #pragma once
-// The commands of redrives (model/redrive.h). They need feature level 10, and each returns the
+// The commands of redrives (model/redrive.h). Each returns the
 // dead-letter topic.
 #include <string>
 

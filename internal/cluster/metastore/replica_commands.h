@@ -1,5 +1,5 @@
 #pragma once
-// The commands that change the replicas of a partition. They need feature level 7.
+// The commands that change the replicas of a partition.
 // rules/replica_rules.h has the rules that they check. Pure values.
 #include <string>
 #include <vector>
@@ -41,7 +41,7 @@ inline ReplicaChange unchanged_replicas(const TopicPartition& id, const Assignme
 // applied, and otherwise the first refusal. The result of a single change carries its assignment.
 struct ChangeReplicas {
   std::vector<ReplicaChange> changes;
-  UnixMillis now{0};  // for the history of the moves that end; needs feature level 8
+  UnixMillis now{0};  // for the history of the moves that end
 };
 
 // An operator's promotion, which may lose records. The replica on `node` takes the owner's place in

@@ -25,7 +25,7 @@ struct SchemaVersion {
   std::uint32_t version = 0;  // 1, 2, …
   std::string text;           // the JSON Schema document
   RaftIndex index{0};         // of the entry that added it
-  bool strict = false;        // validated by the rules of contract 3; needs feature level 5
+  bool strict = false;        // false only in a lenient version, which an earlier release stored
   friend bool operator==(const SchemaVersion&, const SchemaVersion&) = default;
 };
 
@@ -70,25 +70,23 @@ struct Member {
   RaftIndex hold_id{0};       // entry that began the hold; 0: not held
   std::uint64_t hold_ms = 0;  // timed by the leader
   UnixMillis held_at{0};      // by the proposer's clock; for display only
-  // Its release as of its last start; stored from feature level 2 on, and empty and 0 before.
+  // Its release as of its last start. Empty and 0 in a row that release 0.1.0 registered.
   std::string version = {};
   std::uint64_t feature_level = 0;
   // Ids of the disks that an operator is emptying. They receive no partitions.
   std::vector<std::string> draining_disks = {};
-  // The path of each of `disks`, in the same order; stored from feature level 4 on, and empty
-  // before.
+  // The path of each of `disks`, in the same order, or empty in a row of the first levels.
   std::vector<std::string> disk_paths = {};
   // The fault of each of `disks` (model/disk_fault.h), in the same order, or empty if none has one.
-  // Stored from feature level 6 on.
   std::vector<std::string> disk_faults = {};
-  // Its rack or zone; stored from feature level 8 on. A member without one shares a zone with no
+  // Its rack or zone. A member without one shares a zone with no
   // other.
   std::string zone = {};
   // It has dispatched every record that it can have shared with the members that were removed up to
-  // this entry. Stored from feature level 12 on.
+  // this entry.
   RaftIndex outlived{0};
-  // Its fault with the object store (model/store_writer.h), or empty. Stored from feature level 12
-  // on, while a topic is tiered.
+  // Its fault with the object store (model/store_writer.h), or empty. Stored while a topic is
+  // tiered.
   std::string store_fault = {};
 
   bool lacks_store() const { return store_fault::refuses(store_fault); }
@@ -129,7 +127,7 @@ struct Tombstone {
   std::string id;
   RaftIndex removed_at{0};   // entry that removed it
   UnixMillis removed_ms{0};  // by the leader's clock; for display only
-  bool was_empty = false;    // it left alive, after a drain; stored from feature level 12 on
+  bool was_empty = false;    // it left alive, after a drain
   std::string_view key() const { return id; }
   friend bool operator==(const Tombstone&, const Tombstone&) = default;
 };
@@ -245,7 +243,7 @@ struct State {
   RowMap<User> users;
   RowMap<PlanRow> plans;
   RowMap<PlanPart> plan_parts;
-  Deletions deletions;  // of single messages; stored from feature level 13 on
+  Deletions deletions;  // of single messages
 
   // Returns the first partition, in topic order, whose owner, target or follower is the member.
   std::optional<TopicPartition> partition_naming(std::string_view member) const;

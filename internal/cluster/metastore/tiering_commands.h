@@ -1,5 +1,5 @@
 #pragma once
-// The commands of tiered storage. They need feature level 9, unless they say more. Pure values.
+// The commands of tiered storage. Pure values.
 #include <cstdint>
 #include <string>
 
@@ -37,7 +37,7 @@ struct ForgetObjects {
 };
 
 // Records the next content of the store's writer object. Refused unless `after` is the serial of
-// the latest pulse, so that a proposer with an old view raises no doubt. Needs feature level 12.
+// the latest pulse, so that a proposer with an old view raises no doubt.
 struct PulseStore {
   std::uint64_t after = 0;
   std::uint64_t serial = 0;
@@ -47,7 +47,7 @@ struct PulseStore {
 };
 
 // An operator's statement that this cluster is the only writer of the store `id`. It ends the
-// doubt. The store id can change only while no topic needs the store. Needs feature level 12.
+// doubt. The store id can change only while no topic needs the store.
 struct ClaimStore {
   std::uint64_t id = 0;
   std::uint64_t excused = 0;  // the token that the writer object has now

@@ -12,8 +12,6 @@
 #include <type_traits>
 #include <variant>
 
-#include "internal/core/model/feature_level.h"
-
 namespace narad {
 struct Topic;
 }
@@ -98,8 +96,6 @@ struct TopicSetting {
   std::int64_t min = 1;
   std::int64_t max = INT64_MAX;
   std::string_view rule = {};
-  std::uint64_t level = kBaseFeatureLevel;  // that a command needs to name the setting
-  std::uint64_t change_level = level;       // the same for an UpdateTopic
   SettingFlag flag = {};
 
   bool in_range(std::int64_t number) const {
@@ -122,18 +118,6 @@ void copy_settings(const From& from, To& to) {
   for (const TopicSetting& setting : topic_settings()) {
     if (const auto value = setting.field.get(from)) setting.field.set(to, value);
   }
-}
-
-// Returns the feature level that the settings of a CreateTopic or an UpdateTopic need, or 0 if it
-// names none.
-template <class C>
-std::uint64_t level_of_settings(const C& command) {
-  std::uint64_t level = 0;
-  for (const TopicSetting& setting : topic_settings()) {
-    if (!setting.field.get(command)) continue;
-    level = std::max(level, std::is_same_v<C, UpdateTopic> ? setting.change_level : setting.level);
-  }
-  return level;
 }
 
 }  // namespace narad::metastore

@@ -1,7 +1,5 @@
 #include "internal/cluster/metastore/topics.h"
 
-#include "internal/cluster/metastore/topic_settings.h"
-
 namespace narad::metastore {
 namespace {
 
@@ -20,8 +18,7 @@ Task<Result<Topic>> topic_after(Proposer& proposer, Command command) {
 
 }  // namespace
 
-std::int64_t default_keep_acked(const State& state, const TopicSpec& spec, const Topic* original) {
-  if (state.feature_level < kFreeingFeatureLevel) return 0;
+std::int64_t default_keep_acked(const TopicSpec& spec, const Topic* original) {
   const bool tiered = spec.local_retention_ms != 0;
   if (original == nullptr) return spec.retention_ms == 0 || tiered ? 0 : kKeepAckedAsRetention;
   // Only the replica is an archive.
@@ -36,22 +33,17 @@ std::int64_t default_keep_acked(const State& state, const TopicSpec& spec, const
 CreateTopic create_command(Env& env, TopicSpec spec) {
   spec.incarnation = draw_incarnation(env);
   spec.created_at_s = env.clock.wall_millis().value() / 1000;
-  // A topic with one copy needs no feature level, however it was asked for.
+  // A topic with one copy is stored in one way, however it was asked for.
   if (spec.replication_factor <= 1 && spec.min_in_sync <= 1)
     spec.replication_factor = spec.min_in_sync = 0;
   return spec;
 }
 
-UpdateTopic update_command(const State& state, const Topic& topic, TopicPatch patch) {
+UpdateTopic update_command(const Topic& topic, TopicPatch patch) {
   patch.name = topic.name;
   patch.incarnation = topic.incarnation;
   if (!topic.replicated() && patch.min_in_sync <= 1u && patch.replication_factor <= 1u)
     patch.min_in_sync = patch.replication_factor = std::nullopt;
-  // Below its feature level, a setting is off in every topic.
-  for (const TopicSetting& setting : topic_settings()) {
-    if (state.feature_level < setting.level && setting.field.get(patch) == TopicValue())
-      setting.field.set(patch, std::nullopt);
-  }
   return patch;
 }
 
@@ -64,9 +56,7 @@ Task<Result<Topic>> alter_topic(Proposer& proposer, std::string name, TopicPatch
   const ViewPtr view = proposer.view();
   const TopicRow* row = view->topics.find(name);
   if (row == nullptr) co_return no_such_topic();
-  // No feature level would make this refusal go away, so it comes first.
-  NARAD_CO_TRY(patched(row->topic.ordering, patch.ordering, row->topic.partitions));
-  Command command = update_command(*view, row->topic, std::move(patch));
+  Command command = update_command(row->topic, std::move(patch));
   co_return co_await topic_after(proposer, std::move(command));
 }
 

@@ -14,14 +14,12 @@ using TopicSpec = CreateTopic;
 using TopicPatch = UpdateTopic;
 
 // Returns the `keep_acked` of a new topic whose request does not name it. `original` is the topic
-// of which it is a replica, or null. The result needs no higher feature level than `state` has.
-std::int64_t default_keep_acked(const State& state, const TopicSpec& spec,
-                                const Topic* original = nullptr);
+// of which it is a replica, or null.
+std::int64_t default_keep_acked(const TopicSpec& spec, const Topic* original = nullptr);
 // Returns the command that creates the topic, with a random incarnation and the current time.
 CreateTopic create_command(Env& env, TopicSpec spec);
-// Returns the command that changes `topic`. It leaves out what would need a feature level only to
-// change nothing.
-UpdateTopic update_command(const State& state, const Topic& topic, TopicPatch patch);
+// Returns the command that changes `topic`.
+UpdateTopic update_command(const Topic& topic, TopicPatch patch);
 // Returns the new topic. Errors: exists, invalid_argument, and those of Proposer::propose.
 Task<Result<Topic>> create_topic(Env& env, Proposer& proposer, TopicSpec spec);
 // Returns the changed topic. Errors: not_found, invalid_argument (the partition count does not

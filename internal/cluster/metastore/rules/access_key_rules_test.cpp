@@ -3,7 +3,6 @@
 
 #include "internal/cluster/metastore/commands_for_test.h"
 #include "internal/cluster/metastore/rules/apply.h"
-#include "internal/cluster/metastore/rules/features.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -56,17 +55,6 @@ TEST_F(SqsRules, Annotations_ArePatched_AndTooManyChangeNothing) {
   EXPECT_EQ(enter(annotate({{{"d", std::string(kAnnotationsBytesMax, 'x')}}, {"a"}})),
             ResultCode::invalid);
   EXPECT_EQ(state.topics.find("t")->topic.annotations, (Annotations{{"a", "4"}, {"b", "3"}}));
-}
-
-TEST_F(SqsRules, OnlyTheNewFields_NeedLevel11) {
-  CreateTopic create = stored_topic("u", 8);
-  EXPECT_LT(level_needed(create), kSqsFeatureLevel);
-  EXPECT_LT(level_needed(annotate({})), kSqsFeatureLevel);
-  create.annotations = {{"a", ""}};
-  for (const Command& command : std::initializer_list<Command>{
-           create, annotate({{}, {"a"}}), add("a", "K"), RemoveAccessKey{"a", "K"}}) {
-    EXPECT_EQ(level_needed(command), kSqsFeatureLevel) << encode(command);
-  }
 }
 
 }  // namespace

@@ -1,8 +1,8 @@
 #include "internal/cluster/metastore/rules/apply.h"
 
 #include "internal/cluster/metastore/rules/apply_commands.h"
+#include "internal/cluster/metastore/rules/earlier_levels.h"
 #include "internal/cluster/metastore/rules/plan_tracking.h"
-#include "internal/core/model/feature_level.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
@@ -24,12 +24,9 @@ CommandResult run(State& state, RaftIndex index, const RaiseFeatureLevel& c) {
   if (c.members != state.versions.members) {
     return refuse(ResultCode::conflict, "the members changed while their releases were checked");
   }
-  if (state.feature_level < kPlansFeatureLevel && c.level >= kPlansFeatureLevel) {
-    store_pins_from_history(state, index);
-  }
-  if (state.feature_level < kFreeingFeatureLevel && c.level >= kFreeingFeatureLevel) {
+  if (earlier_levels::raise_stores_pins(state, c.level)) store_pins_from_history(state, index);
+  if (earlier_levels::raise_marks_lost_offsets(state, c.level))
     distrust_zero_attach_offsets(state, index);
-  }
   state.feature_level = c.level;
   return done();
 }

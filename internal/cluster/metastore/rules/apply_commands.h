@@ -42,7 +42,7 @@ enum class OldRecords : std::uint8_t { kept, given_up };
 // REQUIRES: the topic exists.
 void zero_attach_offsets(State& state, RaftIndex index, const TopicPartition& partition,
                          OldRecords records);
-// Marks as lost each attach offset that may have been set to 0 below feature level 13.
+// Marks as lost each attach offset that may have been set to 0 and forgotten. See earlier_levels.h.
 void distrust_zero_attach_offsets(State& state, RaftIndex index);
 
 // apply_moves.cpp

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/rules/apply_commands.h"
+#include "internal/cluster/metastore/rules/earlier_levels.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/cluster/metastore/rules/retry_rules.h"
-#include "internal/core/model/feature_level.h"
 
 namespace narad::metastore::commands {
 namespace {
@@ -118,7 +118,8 @@ void zero_attach_offsets(State& state, RaftIndex index, const TopicPartition& pa
                          OldRecords records) {
   const TopicRowPtr parent = state.topics.get(partition.topic);
   const PartitionId p = partition.partition;
-  const bool remembers = records == OldRecords::kept && state.feature_level >= kFreeingFeatureLevel;
+  const bool remembers =
+      records == OldRecords::kept && !earlier_levels::attach_offsets_are_forgotten(state);
   for (const TopicRow* old : children_of(state, *parent)) {
     if ((remembers ? old->topic.attach_offset(p) : old->topic.copied_from(p)) == Offset(0))
       continue;
@@ -161,7 +162,7 @@ CommandResult run(State& state, RaftIndex index, const AttachChild& c) {
   const TopicRow* parent = state.topics.find(c.link.parent);
   if (parent != nullptr && old->topic.parent == c.link.parent &&
       old->topic.attach_epoch == to_hex16(c.link.epoch)) {
-    if (c.replaces == old->topic.attach_epoch && state.feature_level >= kFreeingFeatureLevel)
+    if (c.replaces == old->topic.attach_epoch && !earlier_levels::attach_offsets_stay_lost(state))
       return store_replacements(state, index, *parent, *old, c.link);
     return done(parent->topic);
   }

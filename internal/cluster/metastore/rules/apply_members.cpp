@@ -4,6 +4,7 @@
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/metastore/rules/apply_commands.h"
 #include "internal/cluster/metastore/rules/disk_rules.h"
+#include "internal/cluster/metastore/rules/earlier_levels.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
 #include "pkg/base/text.h"
 
@@ -146,7 +147,7 @@ CommandResult run(State& state, RaftIndex index, const RegisterMember& c) {
   member.outlived = std::max(member.outlived, c.outlived);
   // A new member has shared no record with those that left before it came.
   if (old == nullptr && state.tombstones.size() > 0 &&
-      state.feature_level >= kPartialFailuresFeatureLevel) {
+      !earlier_levels::new_members_outlive_nobody(state)) {
     member.outlived = index;
   }
   forget_removed_disks(state, member);
@@ -279,7 +280,7 @@ CommandResult run(State& state, RaftIndex index, const RemoveMember& c) {
   // gives a partition to a leaving member.
   state.members.erase(c.id);
   const bool was_empty =
-      state.feature_level >= kPartialFailuresFeatureLevel && gone.status == MemberStatus::alive;
+      !earlier_levels::tombstones_are_never_empty(state) && gone.status == MemberStatus::alive;
   state.tombstones.put(std::make_shared<const Tombstone>(Tombstone{c.id, index, c.now, was_empty}));
   state.versions.members = index;
   return done(std::move(gone));

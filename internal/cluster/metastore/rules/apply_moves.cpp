@@ -3,6 +3,7 @@
 
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/metastore/rules/apply_commands.h"
+#include "internal/cluster/metastore/rules/earlier_levels.h"
 #include "internal/cluster/metastore/rules/fault_rules.h"
 #include "internal/cluster/metastore/rules/move_history.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
@@ -49,7 +50,7 @@ void flip(Assignment& a) {
 // stays on the same node.
 template <class C>
 void set_target(const State& state, RaftIndex index, const C& c, Assignment& a) {
-  const bool pins = c.reason == kByOperator && state.feature_level >= kPlansFeatureLevel;
+  const bool pins = c.reason == kByOperator && !earlier_levels::moves_do_not_pin(state);
   a.pin_on_arrival = pins || (a.pinned && c.target_node == a.owner_node);
   a.target_node = c.target_node;
   a.target_disk = c.target_disk;

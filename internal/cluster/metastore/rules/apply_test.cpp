@@ -305,7 +305,7 @@ TEST(MarkUsed, AfterThePartitionWasGivenAwayAndBack_IsRefused) {
   m.run(member("a"));
   m.run(creation("orders", 1, 7));
   m.run(member("b"));
-  m.state.feature_level = kMarkUsedVersionFeatureLevel;
+  m.state.feature_level = kSupportedFeatureLevel;
   const auto row = [&] { return *m.state.assignment("orders", PartitionId(0)); };
   MarkUsed late{"orders", Incarnation(7), PartitionId(0), "a", "d1", LogId(0), row().changed_at};
   for (const char* node : {"b", "a"}) {

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/rules/apply_commands.h"
+#include "internal/cluster/metastore/rules/earlier_levels.h"
 
 namespace narad::metastore::commands {
 
@@ -20,7 +21,7 @@ CommandResult run(State& state, RaftIndex index, const SetRemoteLog& c) {
     return invalid("the offsets and the last object of a remote log contradict each other");
   }
   // An unused partition can get an empty log, which lets its topic have a manifest.
-  const bool may_be_unused = old.active() || (state.feature_level >= kStoreWriterFeatureLevel &&
+  const bool may_be_unused = old.active() || (!earlier_levels::remote_logs_need_records(state) &&
                                               c.remote.end == Offset(0));
   if ((!p.now->used && !may_be_unused) || ownership_of(*p.now) != c.ownership) {
     return conflict_with(p, "its owner has changed");

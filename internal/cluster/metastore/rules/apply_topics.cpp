@@ -3,6 +3,7 @@
 
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/metastore/rules/apply_commands.h"
+#include "internal/cluster/metastore/rules/earlier_levels.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/fault_rules.h"
 #include "internal/cluster/metastore/rules/move_history.h"
@@ -205,7 +206,7 @@ std::optional<CommandResult> new_topic_row(const State& state, RaftIndex index,
   if (auto set = set_retries(state, c.retries, row.topic); !set) return refuse(set.error());
   if (auto set = annotate(row.topic, {c.annotations}); !set) return refuse(set.error());
   if (c.schema) {
-    if (state.feature_level >= kClientsFeatureLevel) {
+    if (!earlier_levels::first_schemas_are_unlimited(state)) {
       const auto fits = check_schema_room(state, nullptr, c.schema->size());
       if (!fits) return refuse(fits.error());
     }
@@ -333,8 +334,7 @@ CommandResult run(State& state, RaftIndex index, const PutSchema& c) {
     return {ResultCode::conflict, text, *old->schema()};
   }
   const std::vector<const TopicRow*> children = children_of(state, *old);
-  // Below level 5, every node must decide as the releases that know only the cluster's limit do.
-  if (state.feature_level >= kClientsFeatureLevel) {
+  if (!earlier_levels::topics_have_no_schema_limit(state)) {
     const auto fits = check_schema_room(state, old, c.schema.size());
     if (!fits) return refuse(fits.error());
   } else if (!children.empty()) {

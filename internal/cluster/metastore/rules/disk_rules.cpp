@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/command.h"
+#include "internal/cluster/metastore/rules/earlier_levels.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/holders.h"
 #include "internal/core/model/topics/replica_moves.h"
 #include "pkg/base/quoting.h"
@@ -94,9 +94,10 @@ std::optional<std::string> why_not_drainable(const State& state, const Member& m
       replicated = row->topic.name;
     }
   });
-  if (!replicated.empty() && state.feature_level < kReplicaMovesFeatureLevel) {
+  if (!replicated.empty() && earlier_levels::replicas_cannot_move(state)) {
     return cat("disk ", describe_disk(member, id), " of node ", member.id,
-               " holds replicas of topic ", replicated, ", and ", kReplicasNeedUpgrade);
+               " holds replicas of topic ", replicated,
+               ", which cannot move at this feature level");
   }
   const auto remains = [&](const std::string& disk) {
     return disk != id && !member.is_draining(disk);

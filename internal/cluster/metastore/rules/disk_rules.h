@@ -12,9 +12,6 @@
 
 namespace narad::metastore {
 
-// The cluster feature level for moves between two disks of one node, and for draining a disk.
-inline constexpr std::uint64_t kDisksFeatureLevel = kPlansFeatureLevel;
-
 // Returns the path without empty and "." components, so without a trailing slash. ".." stays,
 // because only the node could resolve it: the component before it may be a symbolic link.
 std::string normal_disk_path(std::string_view path);

@@ -4,7 +4,6 @@
 
 #include "internal/cluster/metastore/commands_for_test.h"
 #include "internal/cluster/metastore/rules/apply.h"
-#include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
 
 namespace narad::metastore {
@@ -14,7 +13,7 @@ namespace {
 class DiskRules : public testing::Test {
  protected:
   DiskRules() {
-    state.feature_level = kDisksFeatureLevel;
+    state.feature_level = kSupportedFeatureLevel;
     run(registration({"a", "b"}, {"/mnt/a", "mnt/b"}));
     run(topic("orders", 1));
     run(MarkUsed{"orders", kIncarnation, PartitionId(0), "n", "a"});
@@ -63,16 +62,6 @@ TEST_F(DiskRules, PathThatCannotBeStored_IsNotReported) {
   EXPECT_EQ(reported_disk_path("/mnt/\xff"), "");
   EXPECT_EQ(reported_disk_path(std::string(kMemberAddressBytesMax + 1, 'x')), "");
   EXPECT_EQ(run(registration({"a", "b"}, {"/mnt/a"})).code, ResultCode::invalid);
-}
-
-TEST_F(DiskRules, BelowLevelFour_NothingIsWrittenThatAnOlderNodeCouldMisread) {
-  EXPECT_EQ(level_needed(SetDiskDraining{"n", "a", true}), kDisksFeatureLevel);
-  EXPECT_EQ(level_needed(registration({"a"}, {"/mnt/a"})), kDisksFeatureLevel);
-  state.feature_level = kDisksFeatureLevel - 1;
-  RegisterMember entry = registration({"a"});
-  set_disk_paths(entry, state, {"/mnt/a"});
-  EXPECT_TRUE(entry.disk_paths.empty());
-  EXPECT_EQ(move_to("b").refusal.rule, "upgrade_needed");
 }
 
 TEST_F(DiskRules, MoveBetweenDisks_IsNeverForcePromoted) {

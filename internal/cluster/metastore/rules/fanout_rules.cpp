@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <limits>
 
+#include "internal/cluster/metastore/rules/earlier_levels.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/json/document.h"
@@ -60,10 +61,9 @@ Result<void> check_roles(const Topic& parent, const Topic* child) {
 
 // REQUIRES: the child has a schema.
 Result<void> check_same_schemas(const State& state, const TopicRow& parent, const TopicRow& child) {
-  // Below level 5, every node must decide as the releases that compare numbers as floats do.
-  const auto precision = state.feature_level >= kClientsFeatureLevel
-                             ? jsonschema::Precision::exact
-                             : jsonschema::Precision::floats;
+  const auto precision = earlier_levels::schemas_compare_floats(state)
+                             ? jsonschema::Precision::floats
+                             : jsonschema::Precision::exact;
   const auto differ = [&](std::string_view how) {
     return link_conflict(cat("the schemas of ", parent.topic.name, " and ", child.topic.name,
                              " differ (", how,

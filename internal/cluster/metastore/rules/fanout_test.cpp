@@ -8,7 +8,6 @@
 #include "internal/cluster/metastore/commands_for_test.h"
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/metastore/rules/fanout_rules.h"
-#include "internal/cluster/metastore/rules/features.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -312,12 +311,12 @@ TEST(AttachOffsets, ForcePromote_ZeroesThatOfItsPartition) {
 }
 
 TEST(AttachOffsets, ForcePromote_RemembersTheFormerOneOnlyFromLevel13) {
-  for (const std::uint64_t level : {kFreeingFeatureLevel - 1, kFreeingFeatureLevel}) {
+  for (const std::uint64_t level : {12U, 13U}) {
     Links c;
     c.state.feature_level = level;
     c.must(c.child("kid"));
     c.promote_first();
-    const bool remembers = level == kFreeingFeatureLevel;
+    const bool remembers = level == 13;
     EXPECT_EQ(c.topic("kid").former_attach_offsets.empty(), !remembers);
     EXPECT_EQ(c.topic("kid").copied_from(PartitionId(0)), Offset(remembers ? 10 : 0));
     EXPECT_EQ(c.topic("kid").copied_from(PartitionId(1)), Offset(11));
@@ -328,12 +327,12 @@ TEST(AttachOffsets, ForcePromote_RemembersTheFormerOneOnlyFromLevel13) {
 
 // Leaves the link of "kid" with an offset of 0 in orders/0, which was promoted, and in orders/1.
 void promote_before_level_13(Links& c) {
-  c.state.feature_level = kFreeingFeatureLevel - 1;
+  c.state.feature_level = 12;
   CreateChild kid = c.child("kid");
   kid.link.offsets[1] = Offset(0);
   c.must(kid);
   c.promote_first();
-  c.must(RaiseFeatureLevel{kFreeingFeatureLevel, c.state.versions.members});
+  c.must(RaiseFeatureLevel{kSupportedFeatureLevel, c.state.versions.members});
 }
 
 TEST(AttachOffsets, ZeroedBelowLevel13_IsLostUntilTheOwnerNamesTheEndOfItsLog) {
@@ -370,7 +369,7 @@ TEST(AttachOffsets, ReplacementForAnEarlierOwnerOrLink_IsRefused) {
 
 TEST(AttachOffsets, PlainReset_RemembersNoFormerOne) {
   Links c;
-  c.state.feature_level = kFreeingFeatureLevel;
+  c.state.feature_level = kSupportedFeatureLevel;
   c.must(c.child("kid"));
   c.reset_first();
   EXPECT_EQ(c.topic("kid").copied_from(PartitionId(0)), Offset(0));
@@ -404,9 +403,6 @@ TEST(Links, RowsAndCommands_AreOfLevel4) {
   const auto stored = decode_topic(encode_topic(c.topic("copy"), RaftIndex(1)));
   ASSERT_TRUE(stored) << stored.error().text();
   EXPECT_EQ(stored.value().topic, c.topic("copy"));
-  EXPECT_EQ(level_needed(c.child("x")), 4u);
-  EXPECT_EQ(level_needed(c.attach("x")), 4u);
-  EXPECT_EQ(level_needed(c.detach("copy")), 4u);
 }
 
 }  // namespace

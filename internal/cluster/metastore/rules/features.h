@@ -10,23 +10,18 @@
 
 namespace narad::metastore {
 
-// Returns the lowest level at which the command may be written to the log. A command or field that
-// an earlier release cannot read must be added here.
+// Returns the lowest level at which the command may be written to the log, or 0 if every served
+// level has it. A command or field that the previous release cannot read must be added here.
 std::uint64_t level_needed(const Command& command);
 
-// Puts the member's release into the command if the cluster's level allows it.
-void set_release(RegisterMember& command, const State& state, const NodeRelease& release);
+// Whether the state has a level that this release does not serve. A new cluster has such a level
+// too, but it registers its first member only after the raise.
+bool awaits_raise(const State& state);
 
-// Puts the paths of the member's disks into the command if the cluster's level allows it.
-void set_disk_paths(RegisterMember& command, const State& state, std::vector<std::string> paths);
-
-// Puts the member's zone into the command if the cluster's level allows it.
-void set_zone(RegisterMember& command, const State& state, std::string zone);
-
-// Puts the faults of the member's disks into the command if the cluster's level allows it. A member
-// that has come back with another first disk gets `data_dir_replaced`, whatever it reports, for as
-// long as it owns records on a disk that it lacks. It cannot know that before it has the metadata.
-// REQUIRES: the command has its id and disks.
+// Puts the faults of the member's disks into the command. A member that has come back with another
+// first disk gets `data_dir_replaced`, whatever it reports, for as long as it owns records on a
+// disk that it lacks. It cannot know that before it has the metadata. REQUIRES: the command has its
+// id and disks.
 void set_disk_faults(RegisterMember& command, const State& state, std::vector<std::string> faults);
 
 // Returns an error with upgrade advice if this binary does not support that cluster level.

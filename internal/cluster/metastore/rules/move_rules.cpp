@@ -123,9 +123,6 @@ StartVerdict decide_replica_start(const State& state, const Found& found,
   if (!row.moving() && satisfies(row.replicas, wanted) && row.owner_node == wanted.front().node) {
     return decided(row, StartDecision::there);
   }
-  if (state.feature_level < kReplicaMovesFeatureLevel) {
-    return refused(row, conflict("upgrade_needed", std::string(kReplicasNeedUpgrade)));
-  }
   if (awaits_promotion(row))
     return refused(row, conflict("no_owner", std::string(kAwaitsPromotion)));
   for (PartitionReplica& place : wanted) {
@@ -291,14 +288,6 @@ StartVerdict decide_start(const State& state, const MoveRequest& asked) {
   }
 
   if (auto why = check_receiver(*target, request.disk)) return refused(row, *why);
-  if (request.to == row.owner_node && state.feature_level < kDisksFeatureLevel) {
-    return refused(
-        row,
-        conflict("upgrade_needed",
-                 cat("moving a partition between two disks of a node needs cluster feature "
-                     "level ",
-                     kDisksFeatureLevel, ": narad cluster features shows the nodes to upgrade")));
-  }
   if (moves && source_is_lost(state, row)) {
     return refused(row,
                    conflict("source_dead",

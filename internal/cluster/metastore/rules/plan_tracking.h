@@ -61,8 +61,8 @@ void drop_plan_entries(State& state, RaftIndex index, const std::string& topic);
 // Removes the plan and its parts from the state.
 void erase_plan(State& state, RaftIndex plan);
 
-// Below kPlansFeatureLevel, a partition is pinned if the history shows that an operator moved it.
-// This stores those pins in the assignments, when the level is raised.
+// Pins the partitions that an operator has moved according to the history, which is the only record
+// of pins in the first levels. See earlier_levels.h.
 void store_pins_from_history(State& state, RaftIndex index);
 
 // Ends the assignment's move without a flip. A source that is still frozen sees a higher freeze

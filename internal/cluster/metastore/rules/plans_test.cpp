@@ -7,7 +7,6 @@
 #include "internal/cluster/metastore/commands_for_test.h"
 #include "internal/cluster/metastore/plan_rows.h"
 #include "internal/cluster/metastore/rules/apply.h"
-#include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/plan_rules.h"
 #include "internal/cluster/metastore/storage/snapshot.h"
@@ -24,7 +23,7 @@ constexpr UnixMillis kNow{5000};
 // Members a, b and c, with two disks each. The six partitions of "orders" are on a, and used.
 class Plans : public testing::Test {
  protected:
-  explicit Plans(std::uint64_t level = kPlansFeatureLevel) {
+  explicit Plans(std::uint64_t level = kSupportedFeatureLevel) {
     join("a");
     raise_level(level);
     create("orders", 6);
@@ -369,7 +368,6 @@ TEST_F(Plans, CommandsAndRows_MatchTheGoldenFileAndNeedLevel4) {
            StartPlanEntry{id, 0, "a", RaftIndex(0), "d2", kNow},
            EndPlanEntries{id, {1}, "why", kNow}, SetPlanRate{id, 2048},
            SetPins{"orders", kIncarnation, {0, 5}, true}}) {
-    EXPECT_EQ(level_needed(command), kPlansFeatureLevel);
     ok(command);
     written += encode(command) + "\n";
   }
@@ -400,7 +398,7 @@ TEST_F(Plans, Pins_FollowWhoMovedThePartition) {
 
 class PlansBelowLevel4 : public Plans {
  protected:
-  PlansBelowLevel4() : Plans(kRecoveryFeatureLevel) {}
+  PlansBelowLevel4() : Plans(3) {}
 };
 
 TEST_F(PlansBelowLevel4, PinsOfOperatorsMoves_AreStoredWhenTheLevelIsRaised) {
@@ -411,7 +409,7 @@ TEST_F(PlansBelowLevel4, PinsOfOperatorsMoves_AreStoredWhenTheLevelIsRaised) {
   flip(1);
   EXPECT_EQ(encode_assignment(row(0)).find("pin"), std::string::npos);
   EXPECT_EQ(encode_assignment(row(2)).find("pin"), std::string::npos);
-  raise_level(kPlansFeatureLevel);
+  raise_level(kSupportedFeatureLevel);
   flip(2);
   EXPECT_EQ(places(), "b! b b! a a a");
 }

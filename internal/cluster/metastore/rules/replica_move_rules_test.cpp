@@ -6,7 +6,6 @@
 #include <map>
 #include <set>
 
-#include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
 #include "internal/cluster/metastore/rules/replicas_for_test.h"
 #include "internal/core/model/topics/replica_moves.h"
@@ -117,7 +116,6 @@ TEST_F(ReplicaMoveRules, WrongOrder_IsRefused) {
   EXPECT_THAT(enter(order("4")), HasSubstr("min_in_sync is 2"));
   dies("n4");
   EXPECT_THAT(enter(order("124")), HasSubstr("dead"));
-  EXPECT_EQ(level_needed(order("124")), kReplicaMovesFeatureLevel);
 }
 
 TEST_F(ReplicaMoveRules, UnusedPartition_GetsItsReplicasAtOnce) {
@@ -129,7 +127,7 @@ TEST_F(ReplicaMoveRules, UnusedPartition_GetsItsReplicasAtOnce) {
 }
 
 TEST_F(ReplicaMoveRules, OneDestination_IsAHandOverOrTakesTheOwnersPlace) {
-  state.feature_level = kReplicaMovesFeatureLevel;
+  state.feature_level = kSupportedFeatureLevel;
   const auto ordered = [&](const char* to) {
     return nodes_in(decide_start(state, {{"t", kP}, to, ""}).order.replicas);
   };

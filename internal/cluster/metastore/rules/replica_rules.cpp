@@ -4,9 +4,9 @@
 #include <tuple>
 #include <vector>
 
+#include "internal/cluster/metastore/rules/earlier_levels.h"
 #include "internal/cluster/metastore/rules/fault_rules.h"
 #include "internal/cluster/metastore/rules/move_rules.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/holders.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -209,7 +209,7 @@ void raise_pending_min_in_sync(State& state, RaftIndex index, TopicRow& row) {
   Topic& topic = row.topic;
   if (topic.pending_min_in_sync == 0) return;
   if (!check_min_in_sync_raise(state, row, topic.pending_min_in_sync)) return;
-  if (topic.min_in_sync == 1 && state.feature_level >= kReplicaMovesFeatureLevel)
+  if (topic.min_in_sync == 1 && !earlier_levels::mirroring_has_no_start(state))
     topic.mirrored_since = index;
   topic.min_in_sync = std::exchange(topic.pending_min_in_sync, 0);
   state.versions.topics = index;

@@ -13,11 +13,6 @@
 
 namespace narad::metastore {
 
-// Why a replicated partition cannot move below kReplicaMovesFeatureLevel.
-inline constexpr std::string_view kReplicasNeedUpgrade =
-    "moving replicas needs cluster feature level 8: narad cluster features shows the nodes to "
-    "upgrade";
-
 // A move may list a replacement beside each replica, and keep some from the move that it replaced.
 inline constexpr std::size_t kListedReplicasMax = std::size_t{3} * kReplicationFactorMax;
 

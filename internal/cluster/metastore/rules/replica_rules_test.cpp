@@ -7,7 +7,6 @@
 #include <set>
 
 #include "internal/cluster/metastore/codec.h"
-#include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/metastore/rules/replicas_for_test.h"
 #include "internal/cluster/metastore/storage/snapshot.h"
 #include "pkg/base/text.h"
@@ -163,15 +162,6 @@ TEST_F(ReplicaRules, Reset_IsRefusedUntilEveryDiskIsLostAndThenPlacesNewReplicas
   EXPECT_EQ(row().owner_epoch, state.applied);
   EXPECT_THAT(row().in_sync, testing::SizeIs(3));
   for (const PartitionReplica& replica : row().in_sync) EXPECT_TRUE(state.has_disk(replica));
-}
-
-TEST_F(ReplicaRules, Entries_NeedLevelSevenUnlessThereIsOneCopy) {
-  for (const Command& command :
-       std::vector<Command>{create("u", 2, 1), CreateChild{create("u", 2, 1), {}, false, {}},
-                            min_in_sync(0), ChangeReplicas{}, PromoteReplica{}}) {
-    EXPECT_EQ(level_needed(command), kReplicationFeatureLevel) << encode(command);
-  }
-  EXPECT_LT(level_needed(create("u", 0, 1)), kReplicationFeatureLevel);
 }
 
 TEST_F(ReplicaRules, Snapshot_KeepsTheReplicasAndOmitsTheFieldsForOneCopy) {

@@ -6,7 +6,6 @@
 #include "internal/cluster/metastore/codec.h"
 #include "internal/cluster/metastore/commands_for_test.h"
 #include "internal/cluster/metastore/rules/apply.h"
-#include "internal/cluster/metastore/rules/features.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -67,7 +66,6 @@ class ResetRules : public testing::Test {
 TEST_F(ResetRules, OwnerIsDead_ThePartitionStartsUnusedElsewhereAndTheHistoryShowsIt) {
   dies("n1");
   EXPECT_EQ(report().cause, "owner_dead");
-  EXPECT_EQ(level_needed(command()), 3u);
   ASSERT_TRUE(enter(command()).done());
   EXPECT_EQ(row().owner_node, "n2");
   EXPECT_FALSE(row().used);
@@ -145,7 +143,6 @@ TEST_F(ResetRules, RepeatedEntries_NeitherResetNorMarkTheNewLog) {
   MarkUsed mark{"t", kIncarnation, PartitionId(0), "n1", "d"};
   EXPECT_EQ(enter(mark).code, ResultCode::conflict);
   mark.log = kLog;
-  EXPECT_EQ(level_needed(mark), 3u);
   ASSERT_TRUE(enter(mark).done());
   const Assignment used = row();
   EXPECT_TRUE(enter(reset).done());

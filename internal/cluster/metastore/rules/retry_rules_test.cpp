@@ -4,7 +4,6 @@
 
 #include "internal/cluster/metastore/codec.h"
 #include "internal/cluster/metastore/rules/apply.h"
-#include "internal/cluster/metastore/rules/features.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore {
@@ -126,11 +125,7 @@ TEST_F(RetryRules, RecreatedTarget_IsNotTheTargetUntilItIsSetAgain) {
   EXPECT_EQ(topic("a").dead_letter_incarnation, topic("b").incarnation);
 }
 
-TEST_F(RetryRules, Encoding_NeedsLevel5OnlyWithTheSettings) {
-  EXPECT_EQ(level_needed(creation("d")), kBaseFeatureLevel);
-  EXPECT_EQ(level_needed(creation("d", {1, {}, {}})), 5U);
-  EXPECT_EQ(level_needed(CreateChild{creation("d", {1, {}, {}}), link("a")}), 5U);
-  EXPECT_EQ(level_needed(update("a", {{}, 0, {}})), 5U);
+TEST_F(RetryRules, Encoding_HasOnlyTheSettingsThatAreGiven) {
   EXPECT_THAT(encode_topic(topic("a"), RaftIndex(1)), Not(HasSubstr("deliver")));
 
   const UpdateTopic command = update("a", {500, 3, "b"});

@@ -4,7 +4,6 @@
 #include "internal/cluster/metastore/codec.h"
 #include "internal/cluster/metastore/commands_for_test.h"
 #include "internal/cluster/metastore/rules/apply.h"
-#include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/metastore/rules/reset_rules.h"
 
 namespace narad::metastore {
@@ -151,19 +150,6 @@ TEST_F(TieringRules, Rows_RoundTripAndHaveTheNewFieldsOnlyIfTiered) {
   State decoded;
   ASSERT_TRUE(decode_summary(encode_summary(state), decoded));
   EXPECT_EQ(decoded.store_id, 5u);
-}
-
-TEST_F(TieringRules, Commands_NeedLevelNine) {
-  CreateTopic create = stored_topic("u", 8);
-  create.local_retention_ms = 1000;
-  CreateChild child;
-  child.topic = create;
-  ResetPartition reset;
-  reset.from_store = true;
-  for (const Command& command : std::vector<Command>{create, child, retention(0), reset, upload(),
-                                                     SetStoreId{1}, ForgetObjects{}}) {
-    EXPECT_EQ(level_needed(command), 9u) << encode(command);
-  }
 }
 
 TEST_F(TieringRules, PlainReset_GivesUpTheRemoteLogAndBeginsANewSeries) {

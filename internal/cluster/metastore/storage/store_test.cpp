@@ -455,7 +455,7 @@ TEST(Store, RememberedDeletion_IsReadBack) {
   std::uint64_t written = 0;
   {
     Fixture f = Fixture::open(fs).value();
-    f.state.feature_level = kMachineFaultsFeatureLevel;
+    f.state.feature_level = kSupportedFeatureLevel;
     ASSERT_TRUE(f.commit(
         {RememberDeletion{Incarnation(1), "0190abcd-0000-7000-8000-000000000001", UnixMillis(5)}}));
     ASSERT_EQ(f.state.deletions.rows().size(), 1u);
