@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "internal/cluster/membership/addresses.h"
+#include "internal/cluster/membership/upgrade_wait.h"
 #include "internal/cluster/metastore/rules/disk_rules.h"
+#include "internal/cluster/metastore/rules/features.h"
 #include "internal/messages/broker/partition_sizes.h"
 #include "internal/messages/broker/peer_routes.h"
 #include "internal/node/cluster_options.h"
@@ -14,6 +16,9 @@
 
 namespace narad::node {
 namespace {
+
+constexpr std::size_t kUpgradeBodyBytes = std::size_t{128} << 20U;
+constexpr Nanos kUpgradeGrace = std::chrono::seconds(2);  // for a proposal of the same raise
 
 std::map<std::string, Endpoint> peer_addresses(const Config& config, const std::string& self) {
   std::map<std::string, Endpoint> addresses;
@@ -127,6 +132,24 @@ void ClusterPlane::attach(metastore::Metastore& metastore,
   };
   operations_ =
       std::make_unique<placement::Operations>(env_, std::move(parts), operations_options(config_));
+  if (!metastore::awaits_raise(*metastore.view())) return;
+  upgrade_wait_ = std::make_unique<cluster::UpgradeWait>(
+      env_, *membership_, *consensus_, peers_, member_info(), config_.cluster.upgrade_without);
+}
+
+Task<Result<void>> ClusterPlane::await_raise() {
+  peer::ServerOptions options = server_options(config_, kUpgradeBodyBytes);
+  options.why_incomplete =
+      cat("node ", data_.identity().node_id, " waits for the raise of the feature level");
+  upgrade_server_ =
+      std::make_unique<peer::Server>(env_, std::move(options), static_cast<peer::Self&>(*this));
+  upgrade_wait_->add_routes(*upgrade_server_);
+  NARAD_CO_TRY(listen_with_raft(*upgrade_server_));
+  NARAD_CO_TRY(co_await upgrade_wait_->run());
+  // The earlier release must find the raise before it finds anything that this one has written.
+  NARAD_CO_TRY(co_await metastore_->sync_state());
+  co_await upgrade_server_->stop(kUpgradeGrace);
+  co_return ok();
 }
 
 void ClusterPlane::shrink_with(placement::Balancer::Shrink shrink) {
@@ -143,13 +166,6 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
   operations_->ask_sizes(ask_size_);
   broker::add_broker_routes(server_, local, notifier);
   moves::host::add_move_routes(server_, std::move(moves));
-  peer::RaftLane::add_route(server_, [this](raft::Message m, const std::string& from) {
-    membership_->heard_from(from);
-    if (!membership_->changing_cluster()) metastore_->deliver(std::move(m), from);
-  });
-  peers_.on_exit([this](const std::string& node) { metastore_->node_exited(node); });
-  cluster::ProposalForwarder::add_route(server_, *metastore_);
-  NARAD_TRY(Endpoint at, parse_endpoint(config_.cluster.addr));
   if (config_.security.cluster_tls_cert_file.empty())
     // Operator: See [TLS between nodes](operate/security.md#tls).
     NARAD_LOG_WARN(env_.log,
@@ -157,7 +173,23 @@ Result<void> ClusterPlane::listen(broker::LocalBroker& local, broker::LongPollNo
                    "change messages; set security.cluster_tls_cert_file, _key_file and _ca_file, "
                    "or restrict the network to trusted hosts",
                    {"cluster_addr", config_.cluster.addr});
-  return server_.listen(at);
+  return listen_with_raft(server_);
+}
+
+Result<void> ClusterPlane::listen_with_raft(peer::Server& server) {
+  peer::RaftLane::add_route(server, [this](raft::Message m, const std::string& from) {
+    membership_->heard_from(from);
+    if (may_run_raft() && !membership_->changing_cluster()) metastore_->deliver(std::move(m), from);
+  });
+  peers_.on_exit([this](const std::string& node) { metastore_->node_exited(node); });
+  cluster::ProposalForwarder::add_route(server, *metastore_);
+  NARAD_TRY(Endpoint at, parse_endpoint(config_.cluster.addr));
+  return server.listen(at);
+}
+
+// An election among nodes that wait would take the leadership from those that still serve.
+bool ClusterPlane::may_run_raft() const {
+  return metastore_ != nullptr && (!upgrade_wait_ || upgrade_wait_->may_run_raft());
 }
 
 void ClusterPlane::start() {
@@ -170,6 +202,8 @@ Task<void> ClusterPlane::transfer_leadership() {
 }
 
 Task<void> ClusterPlane::stop(Nanos grace) {
+  if (upgrade_wait_) co_await upgrade_wait_->stop();
+  if (upgrade_server_) co_await upgrade_server_->stop(grace);
   if (membership_) co_await membership_->stop();
   if (links_) co_await links_->stop();
   co_await server_.stop(grace);
@@ -195,7 +229,7 @@ placement::BalancerReport ClusterPlane::balance() const {
 }
 
 void ClusterPlane::send(const std::string& node, raft::Message message) {
-  raft_lane_.send(node, std::move(message));
+  if (may_run_raft()) raft_lane_.send(node, std::move(message));
 }
 
 // ---- identities and addresses ----------------------------------------------------------------

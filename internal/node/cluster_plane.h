@@ -5,7 +5,8 @@
 //
 //   ClusterPlane plane(env, config, data);
 //   metastore = open(..., {.transport = &plane, .forwarder = &plane.forwarder()});
-//   plane.attach(metastore, drain);  // then create the partitions, local broker and notifier
+//   plane.attach(metastore, drain);
+//   plane.await_raise();  // if the level is not served; then create the partitions, and so on
 //   plane.listen(local, notifier, move_handlers);
 //   plane.form(...)  ->  plane.start()
 //   ...
@@ -34,6 +35,10 @@
 #include "internal/placement/moves/host/move_routes.h"
 #include "internal/placement/planner/capacity.h"
 #include "internal/storage/datadir/data_dir.h"
+
+namespace narad::cluster {
+class UpgradeWait;
+}
 
 namespace narad::node {
 
@@ -73,6 +78,12 @@ class ClusterPlane final : public raftnode::Transport,
 
   // The peer server, for parts that add routes of their own before listen().
   peer::Server& server() { return server_; }
+  // Serves only Raft and what cluster::UpgradeWait needs, until this node has stored the raise of
+  // the feature level. Errors: those of UpgradeWait::run() and of listen(). REQUIRES: attach() has
+  // begun the wait, and listen() was not called.
+  Task<Result<void>> await_raise();
+  // Null unless attach() has found a level that is not served.
+  cluster::UpgradeWait* upgrade_wait() { return upgrade_wait_.get(); }
   // Adds every peer route and listens. Errors: those of Net::listen(), with what to do.
   Result<void> listen(broker::LocalBroker& local, broker::LongPollNotifier& notifier,
                       moves::host::MoveHandlers moves);
@@ -100,6 +111,10 @@ class ClusterPlane final : public raftnode::Transport,
   void send(const std::string& node, raft::Message message) override;
 
  private:
+  bool may_run_raft() const;
+  // Adds the routes of Raft and of proposals, and listens.
+  Result<void> listen_with_raft(peer::Server& server);
+
   // ---- peer::Self, peer::AddressBook
   peer::Sender identity() const override;
   std::optional<raft::ReplicaId> configured_replica(const std::string& node) const override;
@@ -135,6 +150,8 @@ class ClusterPlane final : public raftnode::Transport,
   std::unique_ptr<links::LinkWatch> links_;          // likewise
   std::unique_ptr<links::StopNotice> stop_notice_;   // likewise
   placement::Balancer* balancer_ = nullptr;          // likewise; owned by `membership_`
+  std::unique_ptr<cluster::UpgradeWait> upgrade_wait_;
+  std::unique_ptr<peer::Server> upgrade_server_;  // in place of `server_` during that wait
   placement::AskSize ask_size_;
   std::unique_ptr<placement::Operations> operations_;  // likewise
 };

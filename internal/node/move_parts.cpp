@@ -136,13 +136,7 @@ void MoveParts::open_runner(storage::Partitions& partitions, std::function<bool(
   p.runner->wait_for(*p.sweep);
   if (plane_ == nullptr) return;
   moves::host::add_promote_route(plane_->server(), *p.runner);
-  plane_->membership().heartbeats().report_capacity([this, &partitions] {
-    wire::MemberCapacity reported = capacity_;
-    if (metastore_.view()->feature_level < kDiskFaultsFeatureLevel) {
-      moves::host::withhold_faulty(reported, partitions);
-    }
-    return reported;
-  });
+  plane_->membership().heartbeats().report_capacity([this] { return capacity_; });
 }
 
 moves::host::MoveHandlers MoveParts::handlers() {

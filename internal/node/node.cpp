@@ -4,6 +4,8 @@
 #include <functional>
 #include <utility>
 
+#include "internal/cluster/membership/upgrade_wait.h"
+#include "internal/cluster/metastore/rules/features.h"
 #include "internal/messages/broker/partition_sizes.h"
 #include "internal/node/cluster_options.h"
 #include "internal/node/http_options.h"
@@ -124,6 +126,7 @@ Task<Result<void>> Node::Impl::open_all() {
   }
   NARAD_CO_TRY(co_await open_data());
   auto opened = co_await open_metastore();
+  if (opened && plane && plane->upgrade_wait() != nullptr) opened = co_await await_raise();
   if (opened) opened = co_await open_parts();
   if (opened && options.serve_http) opened = co_await start_http(at);
   if (!opened) {
@@ -209,7 +212,6 @@ Task<Result<void>> Node::Impl::open_metastore() {
   NARAD_CO_TRY(metastore,
                co_await metastore::Metastore::open(env, data->metastore_path(), std::move(how)));
   NARAD_CO_TRY(ClusterPlane::check_epoch(*data, *metastore->view()));
-  co_await storage::take_back_disks(env, *data, metastore->view());
   if (plane) {
     plane->attach(*metastore, [this] {
       wire::DrainStatus status = drain ? drain->status() : wire::DrainStatus{};
@@ -233,7 +235,23 @@ Task<Result<void>> Node::Impl::open_metastore() {
             " with other nodes, but cluster.peers names none: set cluster.peers, or start with an "
             "empty data directory"));
   }
+  co_await storage::take_back_disks(env, *data, metastore->view());
   co_return co_await bootstrap_alone(env, config, options.release, *data, *metastore);
+}
+
+// No part that handles messages may run at a level that is not served.
+Task<Result<void>> Node::Impl::await_raise() {
+  cluster::UpgradeWait& wait = *plane->upgrade_wait();
+  if (shutting_down) wait.abandon();
+  waiting =
+      std::make_unique<WaitingListeners>(env, options.http_env != nullptr ? *options.http_env : env,
+                                         [&wait] { return cat("upgrade: ", wait.waits_for()); });
+  Result<void> raised = options.serve_http ? waiting->listen(config) : ok();
+  if (raised && options.on_waiting) options.on_waiting();
+  if (raised) raised = co_await plane->await_raise();
+  co_await waiting->stop();
+  waiting.reset();
+  co_return raised;
 }
 
 Task<void> Node::Impl::start_clock() {
@@ -245,11 +263,8 @@ Task<void> Node::Impl::start_clock() {
     return storage::ClockWatch::LeaderTime{last->sent_boot, last->wall, last->latest,
                                            last->received_boot};
   };
-  const auto saves_jumps = [this] {
-    return metastore->view()->feature_level >= kMachineFaultsFeatureLevel;
-  };
-  clock = std::make_unique<storage::ClockWatch>(env, clock_of_machine, data->root(), alone_now,
-                                                heard, saves_jumps);
+  clock =
+      std::make_unique<storage::ClockWatch>(env, clock_of_machine, data->root(), alone_now, heard);
   co_await clock->start(cleanup->found_any());
   envs.clock().recall(clock->reference_time());
   if (plane) {
@@ -330,6 +345,7 @@ storage::PartitionsOptions Node::Impl::partitions_options() {
 // Opens every part between the metastore and HTTP.
 Task<Result<void>> Node::Impl::open_parts() {
   const std::string node_id = data->identity().node_id;
+  if (plane) co_await storage::take_back_disks(env, *data, metastore->view());
   cleanup = std::make_unique<storage::TopicCleanup>(env, *data, *metastore, [this] {
     if (plane) plane->membership().heartbeats().send_soon();
   });
@@ -522,7 +538,6 @@ Task<Result<void>> Node::Impl::open_ingress() {
   ingress_options.correct_times = [this](std::span<MessagePtr> accepted) {
     const std::optional<UnixMillis> now = confirmed_time();
     const metastore::ViewPtr view = metastore->view();
-    if (view->feature_level < kMachineFaultsFeatureLevel) return;
     for (MessagePtr& message : accepted) view->deletions.correct_accept_time(message, now);
   };
   ingress = std::make_unique<ingress::Ingress>(env, std::move(ingress_options));
@@ -549,7 +564,6 @@ void Node::Impl::open_monitor() {
   monitor::Monitor::Options how;
   how.scraped = options.serve_http;
   how.tracks_backlog = options.serve_http || options.tracks_backlog;
-  how.contract_3 = config.http.contract == 3;
   how.started_at = options.started_at;
   how.certificates = options.certificates;
   monitor = std::make_unique<monitor::Monitor>(env, parts, std::move(how));
@@ -687,7 +701,6 @@ void Node::Impl::start_loops() {
       env, data->identity().node_id,
       queue_admin::Redriver::Uses{*metastore, *broker, *local, *broker, rates, registry});
   tasks.spawn("deleted topics", cleanup->purge_loop(*partitions));
-  tasks.spawn("padding", partitions->enable_padding());
   tasks.spawn("storage watch", upkeep->run());
   stalls->start();
   tasks.spawn("disk drains", disks->run());
@@ -715,6 +728,12 @@ void Node::Impl::start_loops() {
                   [this] { return restore && !restore->trouble().empty(); }, replicas.get()});
 }
 
+// A node that replays its cluster's log may find its own row before it finds the raise.
+bool Node::Impl::is_registered() const {
+  const metastore::ViewPtr view = metastore->view();
+  return view->feature_level >= kOldestServedLevel && view->members.contains(node_id());
+}
+
 // Makes the node ready once it is a member and has caught up with the metadata.
 Task<void> Node::Impl::become_member() {
   auto formed = co_await plane->form();
@@ -730,7 +749,14 @@ Task<void> Node::Impl::become_member() {
     plane->membership().leave_with([this](const std::string& why) { leave_cluster(why); });
   plane->start();
   belongs = true;
-  while (!metastore->caught_up() || metastore->view()->members.find(node_id()) == nullptr) {
+  while (!metastore->caught_up() || !is_registered()) {
+    // Its log had no member yet when it started, so it could not know the cluster's level.
+    if (metastore->caught_up() && metastore::awaits_raise(*metastore->view())) {
+      env.process.exit(kExitFailure,
+                       "this node has joined a cluster whose feature level it does not serve: "
+                       "start it again, and it names the members to upgrade");
+      co_return;
+    }
     (void)co_await metastore->changed().wait_for(kMembershipPoll);
   }
   co_await check_disks();
@@ -756,7 +782,7 @@ Task<void> Node::Impl::check_disks() {
 // messages and dispatches those that it can. A node that was never admitted has no metadata.
 Task<void> Node::Impl::serve_anyway() {
   co_await sleep_for(env, kReadyAnyway);
-  while (!belongs || metastore->view()->members.find(node_id()) == nullptr) {
+  while (!belongs || !is_registered()) {
     (void)co_await metastore->changed().wait_for(kMembershipPoll);
   }
   if (ready) co_return;

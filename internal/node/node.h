@@ -95,6 +95,8 @@ struct NodeOptions {
   monitor::CertificateSource certificates;
   // The Env's file system if it keeps a space reserve, which the node then refills; otherwise null.
   datadir::DiskReserve* reserve = nullptr;
+  // Called if start() begins to wait for the raise of the feature level, which can take any time.
+  std::function<void()> on_waiting;
   Nanos started_at{0};  // mono clock at process start, for narad_boot_duration_seconds
 };
 
@@ -111,12 +113,13 @@ class Node {
   ~Node();  // REQUIRES: stop() has returned, start() was never called, or the node was killed
 
   // Opens all parts and starts listening. A node with peers becomes ready later, in the background.
-  // On error, everything that was opened is closed again, and the error text says what to do.
+  // If its stored feature level is not served, it first waits here until the members have raised
+  // it. On error, everything that was opened is closed again, and the error text says what to do.
   Task<Result<void>> start();
 
   // Stops accepting requests, lets running ones finish within http.shutdown_grace, dispatches what
   // it can, and closes everything cleanly. May be called again, even concurrently. A running
-  // start() finishes first, and a later one fails with `cancelled`.
+  // start() finishes first. One that waits for a raise, or a later one, fails with `cancelled`.
   Task<void> stop();
 
   // Reopens the audit file (on SIGHUP). If that fails, the old file stays in use.

@@ -24,6 +24,7 @@
 #include "internal/node/node.h"
 #include "internal/node/node_envs.h"
 #include "internal/node/tiering_parts.h"
+#include "internal/node/waiting_listeners.h"
 #include "internal/operations/admin/admin.h"
 #include "internal/operations/admin/disks.h"
 #include "internal/operations/admin/replicas.h"
@@ -68,6 +69,7 @@ struct Node::Impl {
   Task<Result<void>> open_all();
   Task<Result<void>> open_data();
   Task<Result<void>> open_metastore();
+  Task<Result<void>> await_raise();
   Task<void> start_clock();
   Task<Result<void>> open_parts();
   storage::PartitionsOptions partitions_options();
@@ -87,6 +89,7 @@ struct Node::Impl {
   Task<void> become_member();
   Task<void> check_disks();
   Task<void> serve_anyway();
+  bool is_registered() const;
   void become_ready();
   Task<void> stop();
   Task<void> close_parts();
@@ -156,6 +159,7 @@ struct Node::Impl {
   std::unique_ptr<datadir::DataDir> data;
   std::unique_ptr<ClusterPlane> plane;  // null on a node without peers
   std::unique_ptr<metastore::Metastore> metastore;
+  std::unique_ptr<WaitingListeners> waiting;  // only during await_raise()
   std::unique_ptr<storage::TopicCleanup> cleanup;
   std::unique_ptr<storage::ClockWatch> clock;
   std::unique_ptr<placement::SingleNode> alone;  // null on a node with peers

@@ -3,7 +3,6 @@
 #include <iterator>
 #include <utility>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/node/node_impl.h"
 
 namespace narad::node {
@@ -37,12 +36,10 @@ std::string Node::Impl::why_unfit() const {
   return storage ? storage->data_dir_lost() : std::string();
 }
 
-// Whether the node is starting, and other members may yet correct its time. Below that level,
-// the leader may report no usable time.
+// Whether the node is starting, and other members may yet correct its time.
 bool Node::Impl::awaits_time() {
   if (ready || !plane || envs.clock().is_confirmed()) return false;
-  const metastore::ViewPtr view = metastore->view();
-  return view->members.size() > 1 && view->feature_level >= kClientsFeatureLevel;
+  return metastore->view()->members.size() > 1;
 }
 
 // A heartbeat's response confirms the time. Otherwise the wait ends when the node becomes ready,

@@ -1,5 +1,5 @@
 // The part of Node that stops it.
-#include "internal/core/model/feature_level.h"
+#include "internal/cluster/membership/upgrade_wait.h"
 #include "internal/node/node_impl.h"
 
 namespace narad::node {
@@ -31,6 +31,7 @@ Task<void> Node::Impl::stop() {
   }
   shutting_down = true;
   NARAD_LOG_INFO(env.log, "node stopping");
+  if (plane && plane->upgrade_wait() != nullptr) plane->upgrade_wait()->abandon();
   while (starting) co_await phase_ended.wait();
   links::StopNotice* const notice = plane ? plane->stop_notice() : nullptr;
   if (notice != nullptr) notice->begin();
@@ -99,12 +100,7 @@ Task<void> Node::Impl::close_parts() {
   if (disks) co_await disks->stop();
   if (moves) co_await moves->stop();
   if (ingress) {
-    using Closing = ingress::Ingress::Closing;
-    const bool has_level =
-        metastore && metastore->view()->feature_level >= kPlannedWorkFeatureLevel;
-    if (auto closed =
-            co_await ingress->close(has_level ? Closing::with_stop_record : Closing::plain);
-        !closed) {
+    if (auto closed = co_await ingress->close(); !closed) {
       // Operator: Nothing is lost. Check the disk.
       NARAD_LOG_WARN(env.log, "ingress WAL not closed cleanly; the next start checks it",
                      {"error", closed.error()});

@@ -1,7 +1,6 @@
 #include "internal/node/tiering_parts.h"
 
 #include <algorithm>
-#include "internal/core/config/defaults.h"
 #include "internal/core/config/store_settings.h"
 #include "pkg/objstore/open.h"
 
@@ -27,8 +26,7 @@ Result<std::unique_ptr<tiering::Service>> open_tiering(Env& env, const Config& c
                                  ? config.timing.tiering_pulse
                                  : 10 * config.timing.tiering_check,
                              given.read_only,
-                             given.ignored_rules,
-                             selects_defaults_of(config.defaults, 15)};
+                             given.ignored_rules};
   return std::make_unique<tiering::Service>(env, how, std::move(uses), std::move(store));
 }
 

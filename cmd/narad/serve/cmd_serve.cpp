@@ -17,8 +17,8 @@
 #include "cmd/narad/serve/commands.h"
 #include "cmd/narad/serve/node_settings.h"
 #include "internal/core/config/config.h"
-#include "internal/core/config/defaults.h"
 #include "internal/core/config/names.h"
+#include "internal/core/config/retired_settings.h"
 #include "internal/node/node.h"
 #include "internal/operations/monitor/loop_watch.h"
 #include "internal/storage/datadir/disk_reserve.h"
@@ -131,10 +131,11 @@ struct Serving {
         sources(std::move(l)),
         greeting(std::move(g)),
         started_with(config),
-        node(env, std::move(config), std::move(options)),
+        node(env, std::move(config), with_waiting_notice(std::move(options))),
         loops(env, node.metrics(), executors_of(runtime.io_loops())),
         ended(env),
         tasks(env) {}
+  node::NodeOptions with_waiting_notice(node::NodeOptions options);
   Runtime& runtime;
   Env& env;
   Certificates& certificates;
@@ -162,6 +163,21 @@ void notify(Serving& s, std::string_view state) {
     // Outside systemd, unset the variable.
     NARAD_LOG_WARN(s.env.log, "cannot notify the service manager", {"error", sent.error()});
   }
+}
+
+// "Ready" means listening. A member becomes ready for clients only when its peers run too.
+void announce(Serving& s, std::string_view status) {
+  if (!s.stopping) notify(s, cat("READY=1\nSTATUS=", status));
+  if (std::exchange(s.listening, true)) return;
+  s.tasks.spawn("loop watch", s.loops.run());
+  if (const auto interval = s.manager.watchdog_interval())
+    s.tasks.spawn("watchdog", s.loops.feed_watchdog(*interval, [&s] { notify(s, "WATCHDOG=1"); }));
+}
+
+// Otherwise `systemctl start` would block until the operator had started the other members.
+node::NodeOptions Serving::with_waiting_notice(node::NodeOptions options) {
+  options.on_waiting = [this] { announce(*this, "Waiting for the raise of the feature level"); };
+  return options;
 }
 
 Task<void> stop_node(Serving& s) {
@@ -230,16 +246,9 @@ Task<int> serve_until_stopped(Serving& s) {
     s.greeting.print(at);
     NARAD_LOG_INFO(s.env.log, "status page",
                    {"url", status_page_url(at, s.certificates.http_env() != nullptr)});
-    // "Ready" means listening. A member becomes ready for clients only when its peers run too.
-    s.listening = true;
-    if (!s.stopping) notify(s, cat("READY=1\nSTATUS=Listening on ", to_string(at)));
-    s.tasks.spawn("loop watch", s.loops.run());
-    if (const auto interval = s.manager.watchdog_interval()) {
-      s.tasks.spawn("watchdog",
-                    s.loops.feed_watchdog(*interval, [&s] { notify(s, "WATCHDOG=1"); }));
-    }
+    announce(s, cat("Listening on ", to_string(at)));
   }
-  if (!started) {
+  if (!started && started.error().code() != Errc::cancelled) {
     // Operator: The node exits. See [Start failures](operate/troubleshooting.md#start-failures).
     NARAD_LOG_ERROR(s.env.log, "start failed", {"error", started.error()});
   }
@@ -306,6 +315,12 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
     // Operator: You can remove `setting`.
     NARAD_LOG_WARN(env.log, "this setting is accepted for compatibility and has no effect",
                    {"setting", setting});
+  }
+  for (const std::string& warning : config.value().warnings) {
+    // Operator: The node runs with the present defaults. Check what `warning` names, and see the
+    // [changelog](changelog.md).
+    NARAD_LOG_WARN(env.log, "a setting asks for the defaults of an earlier release",
+                   {"warning", warning});
   }
   node::NodeOptions node_options = options_for_this_host(env, config.value());
   node_options.io_loops = runtime.io_loops();
@@ -375,7 +390,7 @@ int server_start(const Arguments& args, Terminal& terminal) {
   if (status != kExitOk && !args.flag("dev")) {
     terminal.err(
         "narad: for a local development broker without authentication, run narad server start "
-        "--dev --defaults latest\n");
+        "--dev\n");
   }
   return status;
 }
@@ -400,7 +415,8 @@ CommandSpec serve_command() {
           "- 2: usage error.\n"
           "- 74: syncing data to disk failed.\n"
           "- 77: the node was removed from its cluster, or its cluster was recovered without it.\n"
-          "- 78: with --sysexits, the configuration is invalid.\n\n"
+          "- 78: with --sysexits, the configuration is invalid, or a member of the cluster runs a "
+          "release that is too old.\n\n"
           "Under systemd, the node reports when it is listening, and feeds the watchdog.",
       .flags =
           {{"config", 0, text, "", "PATH", "JSON configuration file"},
@@ -421,8 +437,8 @@ CommandSpec serve_command() {
             "node, and only if the disks of those peers are permanently lost"},
            {"sysexits", 0, boolean, "false", "",
             "exit with status 78 instead of 1 if the configuration is invalid, so that a service "
-            "manager does not restart the node"},
-           {"pprof-addr", 0, text, "", "ADDR", "ignored; accepted for compatibility"}},
+            "manager does not restart the node"}},
+      .retired_flags = {{"pprof-addr", 0, text}},
       .exit_style = ExitCodeStyle::operators,
       .run = serve};
 }
@@ -435,18 +451,15 @@ CommandSpec server_group() {
       {.name = "start",
        .summary = "Start a broker in the foreground",
        .details = "With --dev, the broker listens only on 127.0.0.1, needs no login, and stores "
-                  "its data in ~/.narad/data unless you give --data-dir. Give it the --defaults of "
-                  "your cluster, so that it behaves like the cluster.\n\n"
-                  "  narad server start --dev --defaults latest\n\n"
+                  "its data in ~/.narad/data unless you give --data-dir.\n\n"
                   "Without --dev, it uses the same defaults and NARAD_* environment variables as "
                   "narad serve.",
        .flags = {{"dev", 0, boolean, "false", "",
                   "development mode: loopback only, no authentication"},
                  {"port", 0, integer, "7942", "N", "HTTP port to listen on; 0 picks a free port", 0,
                   kPortMax},
-                 {"data-dir", 0, text, "", "DIR", "directory to store data in"},
-                 {"defaults", 0, text, "", "RELEASE",
-                  "use the defaults of this release, or latest"}},
+                 {"data-dir", 0, text, "", "DIR", "directory to store data in"}},
+       .retired_flags = {{"defaults", 0, text}},
        .run = server_start},
       server_report_command(),
   };

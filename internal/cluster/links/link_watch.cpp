@@ -1,7 +1,6 @@
 #include "internal/cluster/links/link_watch.h"
 
 #include "internal/cluster/metastore/metastore.h"
-#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::links {
@@ -71,7 +70,6 @@ void LinkWatch::on_answer(const std::string& node) {
 
 Task<void> LinkWatch::follow_members() {
   for (;; co_await metastore_.changed().wait()) {
-    if (metastore_.view()->feature_level < kPartialFailuresFeatureLevel) continue;
     std::set<std::string> members, voters;
     const raft::Configuration configuration = metastore_.raft_status().configuration;
     if (configuration.members().empty()) continue;  // Raft has stopped after a disk error

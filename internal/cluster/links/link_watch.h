@@ -1,6 +1,6 @@
 #pragma once
 // LinkWatch probes this node's links to the other members, and applies what link_table.h decides to
-// the peer client and server. It does nothing below feature level 12. The node owns it. Runs on the
+// the peer client and server. The node owns it. Runs on the
 // node's loop, and stores nothing.
 #include <map>
 #include <set>

@@ -6,7 +6,6 @@
 namespace narad::links {
 namespace {
 
-// A node of an earlier release lacks this route, and responds at once.
 constexpr std::string_view kStoppingPath = "/peer/v1/stopping";
 
 }  // namespace

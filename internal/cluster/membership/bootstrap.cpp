@@ -4,6 +4,7 @@
 #include <map>
 #include <set>
 
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -69,6 +70,25 @@ std::string duplicate_replicas(const std::vector<PeerReport>& reports) {
     }
   }
   return {};
+}
+
+// Returns a reason if a peer may belong to a cluster whose feature level is not served, and no
+// other peer shows that the level is high enough. Otherwise returns "".
+std::string unknown_level(const OwnDisk& own, const std::vector<PeerReport>& reports) {
+  std::vector<std::string> unknown;
+  for (const PeerReport& r : reports) {
+    if (r.kind != Kind::answered) continue;
+    if (r.who.feature_level < kOldestServedLevel) {
+      unknown.push_back(r.id);
+    } else if (r.who.cluster_id != 0 &&
+               (own.cluster_id == 0 || r.who.cluster_id == own.cluster_id)) {
+      return {};
+    }
+  }
+  if (unknown.empty()) return {};
+  return cat("waiting for the upgrade of ", joined(unknown),
+             ": an empty node joins a cluster only after one of its members has started with "
+             "release 0.16.0 or later, and all nodes of a new cluster need such a release");
 }
 
 // The clusters that the peers belong to. More than one is a configuration error.
@@ -240,6 +260,7 @@ Decision decide_bootstrap(const BootstrapRules& rules, const OwnDisk& own,
     if (auto why = contradiction(own, r); !why.empty()) return Wait{why};
   }
   if (auto why = duplicate_replicas(reports); !why.empty()) return Wait{why};
+  if (auto why = unknown_level(own, reports); !why.empty()) return Wait{why};
   const Known known = known_clusters(own, reports);
   if (own.cluster_id != 0) return decide_with_empty_store(rules, own, known);
   if (known.members.size() > 1) {

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {
@@ -34,14 +35,20 @@ OwnDisk empty_disk(const std::string& node) {
 }
 PeerReport silent(const std::string& id) { return {id, Kind::unreachable, "no route", {}}; }
 PeerReport empty(const std::string& id) {
-  return {id, Kind::answered, "", {id, replica_of(id), 0, {}, "", {}}};
+  return {id, Kind::answered, "", {id, replica_of(id), 0, {}, "", {}, kSupportedFeatureLevel}};
 }
 PeerReport member(const std::string& id, std::uint64_t cluster = kCluster,
                   std::vector<raft::Member> bootstrap_members = {}) {
   return {id,
           Kind::answered,
           "",
-          {id, replica_of(id), cluster, std::move(bootstrap_members), "n2", {}}};
+          {id,
+           replica_of(id),
+           cluster,
+           std::move(bootstrap_members),
+           "n2",
+           {},
+           kSupportedFeatureLevel}};
 }
 
 std::string name_of(const Decision& d) {
@@ -363,6 +370,29 @@ TEST(Bootstrap, EveryStateOfThreeNodes_EndsInOneCluster) {
   }
   EXPECT_EQ(bootstrapped, 64 * 6) << "only where all disks are empty";
   EXPECT_EQ(cases, 27 * 64 * 6);
+}
+
+PeerReport without_level(PeerReport report) {
+  report.who.feature_level = 0;
+  return report;
+}
+
+TEST(Bootstrap, NoPeerReportsAFeatureLevel_AnEmptyNodeNeitherJoinsNorBootstraps) {
+  OwnDisk emptied = empty_disk("n1");
+  emptied.cluster_id = kCluster;
+  for (const OwnDisk& own : {empty_disk("n1"), emptied}) {
+    for (const PeerReport& old : {without_level(member("n2")), without_level(empty("n2"))}) {
+      EXPECT_THAT(reason(decide_bootstrap(three("n1"), own, {old, empty("n3")})),
+                  HasSubstr("waiting for the upgrade of n2:"));
+      EXPECT_EQ(name_of(decide_bootstrap(three("n1", {}, true), own, {old, silent("n3")})), "wait");
+    }
+  }
+}
+
+TEST(Bootstrap, OneMemberReportsAFeatureLevel_AnEmptyNodeJoins) {
+  const std::vector<PeerReport> reports{without_level(member("n2")), member("n3")};
+  EXPECT_EQ(name_of(decide_bootstrap(three("n1"), empty_disk("n1"), reports)),
+            cat("join ", kCluster));
 }
 
 }  // namespace

@@ -74,7 +74,8 @@ class Node final : public FormationHost,
             cat("boot", setup.boots),
             setup.http_addr,
             cat(setup.node, ":", setup.port),
-            {"d1"}};
+            {"d1"},
+            {"dev", kSupportedFeatureLevel}};
   }
   std::string leader() const override { return store->leader().node; }
   std::string data_dir() const override { return "/data"; }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "internal/cluster/metastore/rules/features.h"
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {
@@ -85,7 +86,7 @@ Task<void> Controller::lead(std::uint64_t term) {
   held_since_.clear();
   NARAD_LOG_INFO(env_.log, "leading the cluster", {"term", term});
   while (leads(term)) {
-    if (co_await ensure_bootstrap_entry()) {
+    if (co_await ensure_first_entries()) {
       co_await mark_dead();
       co_await change_voters();
       co_await placer_->retire();
@@ -112,15 +113,21 @@ Task<void> Controller::propose(metastore::Command entry, const char* what) {
   }
 }
 
-// Proposes the cluster's first entry, which stores its id. Returns true once it is applied.
-Task<bool> Controller::ensure_bootstrap_entry() {
-  if (!consensus_.view()->cluster_id.empty()) co_return true;
-  if (cluster_id_() == 0) co_return false;
-  metastore::BootstrapCluster entry;
-  entry.cluster_id = to_hex16(cluster_id_());
-  metastore::Command command = std::move(entry);
-  co_await propose(std::move(command), "bootstrap entry");
-  co_return !consensus_.view()->cluster_id.empty();
+// Proposes the cluster's first two entries, which store its id and raise it to a level that is
+// served. Returns true once both are applied.
+Task<bool> Controller::ensure_first_entries() {
+  if (consensus_.view()->cluster_id.empty() && cluster_id_() != 0) {
+    metastore::Command entry = metastore::BootstrapCluster{to_hex16(cluster_id_())};
+    co_await propose(std::move(entry), "bootstrap entry");
+  }
+  const metastore::ViewPtr view = consensus_.view();
+  if (view->cluster_id.empty() || metastore::awaits_raise(*view)) co_return false;
+  if (view->feature_level < kOldestServedLevel) {
+    metastore::Command entry =
+        metastore::RaiseFeatureLevel{kOldestServedLevel, view->versions.members};
+    co_await propose(std::move(entry), "raise the feature level");
+  }
+  co_return consensus_.view()->feature_level >= kOldestServedLevel;
 }
 
 Task<void> Controller::mark(metastore::MarkDead entry) {
@@ -223,8 +230,8 @@ Task<void> Controller::release() {
   }
 }
 
-// Raises the level once every member is alive and has reported, in this term, that it supports this
-// release's level.
+// Raises the level to the highest that all members support, once each is alive and has reported its
+// release in this term.
 Task<void> Controller::raise_feature_level() {
   const metastore::ViewPtr view = consensus_.view();
   if (view->feature_level >= kSupportedFeatureLevel) co_return;

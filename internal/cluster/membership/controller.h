@@ -42,7 +42,7 @@ class Controller {
  private:
   Task<void> run();
   Task<void> lead(std::uint64_t term);
-  Task<bool> ensure_bootstrap_entry();
+  Task<bool> ensure_first_entries();
   Task<void> mark_dead();
   Task<void> mark(metastore::MarkDead entry);
   Task<void> change_voters();

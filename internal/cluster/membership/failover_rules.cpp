@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "internal/core/model/disks/disk_fault.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/holders.h"
 #include "pkg/base/assert.h"
 
@@ -88,8 +87,7 @@ class FailoverPlanner {
   }
   // A full replica serves consumers, whose acks free its space.
   bool may_take_over(const PartitionReplica& replica) const {
-    return is_usable(replica) || (is_only_full(replica) && !is_only_full(change_.owner) &&
-                                  state_.feature_level >= kFreeingFeatureLevel);
+    return is_usable(replica) || (is_only_full(replica) && !is_only_full(change_.owner));
   }
   bool may_shrink() const { return change_.in_sync.size() > min_in_sync_; }
   void note(ChangeReason reason, const std::string& node) {

@@ -19,7 +19,7 @@ struct WithReplicas : MembersFixture {
   FailoverScan scan;
 
   explicit WithReplicas(std::uint32_t partitions = 1, bool used = true) : MembersFixture(3) {
-    state.feature_level = kReplicationFeatureLevel;
+    state.feature_level = kSupportedFeatureLevel;
     metastore::CreateTopic c;
     c.name = "t";
     c.incarnation = Incarnation(7);
@@ -177,7 +177,6 @@ TEST(FailoverRules, OwnersDiskHasAFault_FailsOverUnlessItIsOnlyNearlyFull) {
 
 TEST(FailoverRules, FullFollower_IsTheLastChoiceAndNeverReplacesAFullOwner) {
   WithReplicas f;
-  f.state.feature_level = kFreeingFeatureLevel;
   for (const char* node : {"n1", "n2", "n3"}) f.report(node, "d", disk_fault::kFull);
   EXPECT_EQ(f.settle(), 0);
   f.report("n3", "d");

@@ -1,6 +1,8 @@
 #include "internal/cluster/membership/formation.h"
 
+#include "internal/cluster/membership/addresses.h"
 #include "internal/cluster/membership/membership_service.h"
+#include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/peer/server.h"
 #include "pkg/base/text.h"
 
@@ -14,15 +16,15 @@ struct Formation::Probe {
   std::size_t open = 0;
 };
 
-Formation::Formation(Env& env, FormationHost& host, peer::Caller& caller, BootstrapRules rules,
-                     std::map<std::string, Endpoint> addresses, Known known,
-                     FormationOptions options)
+Formation::Formation(Env& env, FormationHost& host, const Consensus& consensus,
+                     peer::Caller& caller, BootstrapRules rules,
+                     std::map<std::string, Endpoint> addresses, FormationOptions options)
     : env_(env),
       host_(host),
+      consensus_(consensus),
       caller_(caller),
       rules_(std::move(rules)),
       addresses_(std::move(addresses)),
-      known_(std::move(known)),
       options_(options),
       probed_(env),
       tasks_(env) {}
@@ -35,7 +37,10 @@ wire::WhoAnswer Formation::who() const {
   who.cluster_id = own.cluster_id;
   if (own.cluster_id != 0) who.bootstrap_members = own.bootstrap_members;
   who.leader = host_.leader();
-  who.members = known_();
+  const metastore::ViewPtr view = consensus_.view();
+  who.members = known_addresses(*view);
+  if (!metastore::awaits_raise(*view))
+    who.feature_level = host_.member_info().release.feature_level;
   return who;
 }
 

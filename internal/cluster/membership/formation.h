@@ -12,6 +12,7 @@
 #include <string>
 
 #include "internal/cluster/membership/bootstrap.h"
+#include "internal/cluster/membership/consensus.h"
 #include "internal/cluster/membership/reasons.h"
 #include "internal/cluster/peer/peers.h"
 #include "pkg/async/task_group.h"
@@ -55,11 +56,10 @@ struct FormationOptions {
 
 class Formation {
  public:
-  // `addresses` has the endpoint of each peer in `rules`. `known` returns the members that this
-  // node reports to peers that probe it.
-  using Known = std::function<std::vector<wire::MemberAddress>()>;
-  Formation(Env& env, FormationHost& host, peer::Caller& caller, BootstrapRules rules,
-            std::map<std::string, Endpoint> addresses, Known known, FormationOptions options = {});
+  // `addresses` has the endpoint of each peer in `rules`.
+  Formation(Env& env, FormationHost& host, const Consensus& consensus, peer::Caller& caller,
+            BootstrapRules rules, std::map<std::string, Endpoint> addresses,
+            FormationOptions options = {});
 
   // Adds GET /peer/v1/who. Call it before the server listens and before run().
   void add_routes(peer::Server& server);
@@ -99,10 +99,10 @@ class Formation {
 
   Env& env_;
   FormationHost& host_;
+  const Consensus& consensus_;
   peer::Caller& caller_;
   const BootstrapRules rules_;
   const std::map<std::string, Endpoint> addresses_;
-  const Known known_;
   const FormationOptions options_;
   std::function<void(std::string)> leave_ = [this](const std::string& why) {
     env_.process.exit(kExitRemoved, why);

@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "internal/cluster/membership/peer_clocks.h"
-#include "internal/core/model/feature_level.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -12,29 +10,6 @@ namespace narad::cluster {
 
 using wire::MemberRefusal;
 using wire::Refused;
-
-namespace {
-
-constexpr std::size_t kPeerClocksMax = 4;
-
-// Returns the members whose clocks this node must read itself, because the leader is too old to
-// send the bounds of the time.
-std::vector<std::string> clocks_to_read(const metastore::State& state, const std::string& leader,
-                                        const std::string& self) {
-  const metastore::Member* row = state.members.find(leader);
-  if (leader == self || row == nullptr || row->feature_level == 0 ||
-      row->feature_level >= kMachineFaultsFeatureLevel)
-    return {};
-  std::vector<std::string> nodes{leader};
-  state.members.for_each([&](const std::shared_ptr<const metastore::Member>& member) {
-    if (member->id != leader && member->id != self && nodes.size() < kPeerClocksMax &&
-        member->status == metastore::MemberStatus::alive)
-      nodes.push_back(member->id);
-  });
-  return nodes;
-}
-
-}  // namespace
 
 Heartbeater::Heartbeater(Env& env, Consensus& consensus, peer::Caller& caller,
                          MembershipService& service, Info info, Drain drain, Others others,
@@ -72,7 +47,7 @@ bool Heartbeater::stop_facts_changed() const {
 }
 
 // Sends immediately when the leader changes, because a new leader has no heartbeats yet. So it does
-// when the feature level rises, because the leader can then store more about this member.
+// when the feature level rises, because a new cluster registers no member before that.
 Task<void> Heartbeater::run() {
   for (;;) {
     const std::string leader = consensus_.leader_node();
@@ -164,15 +139,6 @@ Task<bool> Heartbeater::beat(std::string leader) {
   failures_ = 0;
   unknown_ = replaced_ = false;
   changed_.notify_all();
-  if (clock_ == nullptr || answer.earliest != UnixMillis(0)) co_return true;
-  std::vector<std::string> nodes = clocks_to_read(*consensus_.view(), leader, self);
-  if (const auto bounds = co_await read_peer_clocks(env_, caller_, *clock_, std::move(nodes))) {
-    answered.latest = bounds->latest;
-    answered.received_boot = env_.clock.boot();
-    clock_->heard(answered.received_boot, *bounds);
-    last_ = answered;
-    changed_.notify_all();
-  }
   co_return true;
 }
 

@@ -14,9 +14,8 @@ Membership::Membership(Env& env, FormationHost& host, Consensus& consensus, peer
       peers_(rules.peers),
       configured_(addresses),
       address_check_(env, consensus, caller, node_, configured_),
-      formation_(
-          env, host, caller, std::move(rules), std::move(addresses),
-          [this] { return known_addresses(*consensus_.view()); }, options.formation),
+      formation_(env, host, consensus, caller, std::move(rules), std::move(addresses),
+                 options.formation),
       service_(env, consensus, leadership_, caller, node_, options.service),
       heartbeater_(
           env, consensus, caller, service_, [this] { return host_.member_info(); },
@@ -31,11 +30,12 @@ Membership::Membership(Env& env, FormationHost& host, Consensus& consensus, peer
 
 Membership::~Membership() = default;
 
-// Returns every other node in cluster.peers or in the metastore.
 std::vector<std::string> Membership::others() const {
   std::set<std::string> ids(peers_.begin(), peers_.end());
   consensus_.view()->members.for_each(
       [&](const std::shared_ptr<const metastore::Member>& m) { ids.insert(m->id); });
+  const RaftView raft = consensus_.raft();
+  for (const raft::Member& member : raft.configuration.members()) ids.insert(member.node);
   ids.erase(node_);
   return {ids.begin(), ids.end()};
 }
@@ -68,6 +68,12 @@ std::optional<Endpoint> Membership::address_of(const std::string& node) const {
   if (!at || !address_check_.doubts(node, *at)) return at;
   const auto named = configured_.find(node);
   return named == configured_.end() ? std::nullopt : std::optional(named->second);
+}
+
+Task<void> Membership::find_members() {
+  co_await learn_addresses();
+  if (!address_check_.pending()) co_return;
+  co_await address_check_.run(host_.member_info().cluster_addr, options_.formation.probe_deadline);
 }
 
 Task<void> Membership::check_addresses() {

@@ -53,6 +53,14 @@ class Membership {
   Task<bool> hand_over();
   Task<void> stop();
 
+  // For a node that waits before form(); see UpgradeWait.
+  void add_identity_route(peer::Server& server) { formation_.add_routes(server); }
+  // Learns and checks the addresses of the other nodes once, as the loops of start() do.
+  Task<void> find_members();
+  Task<bool> rejoin() { return formation_.rejoin(); }
+  // Returns every other node in cluster.peers, the metastore or the Raft configuration.
+  std::vector<std::string> others() const;
+
   // See Formation.
   void leave_with(std::function<void(std::string why)> leave) {
     formation_.leave_with(std::move(leave));
@@ -92,7 +100,6 @@ class Membership {
   Task<void> learn_addresses();
   Task<void> check_addresses();
   void warn_of_foreign_peers(const std::vector<PeerReport>& reports);
-  std::vector<std::string> others() const;
 
   Env& env_;
   FormationHost& host_;

@@ -5,6 +5,7 @@
 #include "internal/cluster/membership/reasons.h"
 #include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/peer/server.h"
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
@@ -13,6 +14,8 @@ namespace {
 
 using wire::MemberRefusal;
 using wire::Refused;
+
+constexpr const char* kStillBootstrapping = "the cluster is still being bootstrapped: try again";
 
 MemberRefusal refusal(Refused reason, std::string text) {
   return {reason, std::move(text), {}, RaftIndex(0), UnixMillis(0)};
@@ -32,29 +35,30 @@ http::Response respond(const std::variant<Answer, MemberRefusal>& outcome) {
   return http::json_response(200, wire::encode(std::get<Answer>(outcome)) + "\n");
 }
 
-RaftIndex storable_outlived(const metastore::State& state, const wire::MemberInfo& info) {
-  return state.feature_level >= kPartialFailuresFeatureLevel ? info.outlived : RaftIndex(0);
+metastore::RegisterMember registration(const metastore::State& state,
+                                       const wire::MemberInfo& info) {
+  metastore::RegisterMember entry;
+  entry.id = info.id;
+  entry.http_addr = info.http_addr;
+  entry.cluster_addr = info.cluster_addr;
+  entry.boot_id = info.boot_id;
+  entry.disks = info.disks;
+  entry.version = info.release.version;
+  entry.feature_level = info.release.feature_level;
+  entry.disk_paths = info.disk_paths;
+  metastore::set_disk_faults(entry, state, info.disk_faults);
+  entry.zone = info.zone;
+  entry.outlived = info.outlived;
+  entry.store_fault = info.store_fault;
+  return entry;
 }
 
-std::string storable_store_fault(const metastore::State& state, const wire::MemberInfo& info) {
-  return state.feature_level >= kStoreWriterFeatureLevel ? info.store_fault : "";
-}
-
-bool needs_update(const metastore::State& state, const metastore::Member& m,
-                  const wire::MemberInfo& info) {
-  metastore::RegisterMember stored;
-  metastore::set_release(stored, state, info.release);
-  metastore::set_disk_paths(stored, state, info.disk_paths);
-  stored.id = info.id;
-  stored.disks = info.disks;
-  metastore::set_disk_faults(stored, state, info.disk_faults);
-  if (m.disk_paths != stored.disk_paths || m.disk_faults != stored.disk_faults) return true;
-  metastore::set_zone(stored, state, info.zone);
-  if (m.zone != stored.zone || m.outlived < storable_outlived(state, info)) return true;
-  if (m.store_fault != storable_store_fault(state, info)) return true;
-  if (m.version != stored.version || m.feature_level != stored.feature_level) return true;
-  return m.status == metastore::MemberStatus::dead || m.http_addr != info.http_addr ||
-         m.cluster_addr != info.cluster_addr || m.boot_id != info.boot_id || m.disks != info.disks;
+bool needs_update(const metastore::Member& m, const metastore::RegisterMember& now) {
+  return m.status == metastore::MemberStatus::dead || m.http_addr != now.http_addr ||
+         m.cluster_addr != now.cluster_addr || m.boot_id != now.boot_id || m.disks != now.disks ||
+         m.version != now.version || m.feature_level != now.feature_level ||
+         m.disk_paths != now.disk_paths || m.disk_faults != now.disk_faults || m.zone != now.zone ||
+         m.outlived < now.outlived || m.store_fault != now.store_fault;
 }
 
 // Returns true if the node still has its first disk, which holds the ingress WAL. That disk may
@@ -137,19 +141,11 @@ std::optional<MemberRefusal> MembershipService::refuse_too_old(const wire::Membe
 }
 
 Task<Result<metastore::Member>> MembershipService::registered(const wire::MemberInfo& info) {
-  metastore::RegisterMember entry;
-  entry.id = info.id;
-  entry.http_addr = info.http_addr;
-  entry.cluster_addr = info.cluster_addr;
-  entry.boot_id = info.boot_id;
-  entry.disks = info.disks;
+  // A member below that level would make the cluster look like one that awaits an upgrade.
+  if (consensus_.view()->feature_level < kOldestServedLevel)
+    co_return Error(Errc::unavailable, kStillBootstrapping);
+  metastore::RegisterMember entry = registration(*consensus_.view(), info);
   entry.now = env_.clock.wall_millis();
-  metastore::set_release(entry, *consensus_.view(), info.release);
-  metastore::set_disk_paths(entry, *consensus_.view(), info.disk_paths);
-  metastore::set_disk_faults(entry, *consensus_.view(), info.disk_faults);
-  metastore::set_zone(entry, *consensus_.view(), info.zone);
-  entry.outlived = storable_outlived(*consensus_.view(), info);
-  entry.store_fault = storable_store_fault(*consensus_.view(), info);
   metastore::Command command = std::move(entry);
   NARAD_CO_TRY(auto result,
                metastore::require_done(co_await consensus_.propose(std::move(command))));
@@ -197,7 +193,7 @@ Task<HeartbeatOutcome> MembershipService::heartbeat(wire::HeartbeatRequest reque
   answer.index = round.value();
   const metastore::ViewPtr view = consensus_.view();
   const metastore::Member* member = view->members.find(id);
-  if (member == nullptr || needs_update(*view, *member, request.member)) {
+  if (member == nullptr || needs_update(*member, registration(*view, request.member))) {
     auto row = co_await registered(request.member);
     if (!row) {
       if (auto removed = refuse_removed(id)) co_return *removed;
@@ -269,9 +265,7 @@ Task<JoinOutcome> MembershipService::join(wire::JoinRequest request) {
   auto round = co_await rounds_.confirmed();
   if (!round) co_return refusal_of(round.error());
   const std::string cluster = consensus_.view()->cluster_id;
-  if (cluster.empty()) {
-    co_return refusal(Refused::unavailable, "the cluster is still being bootstrapped: try again");
-  }
+  if (cluster.empty()) co_return refusal(Refused::unavailable, kStillBootstrapping);
   if (cluster != to_hex16(request.cluster_id)) {
     co_return refusal(Refused::other_cluster,
                       cat("this is cluster ", cluster, ", not ", to_hex16(request.cluster_id)));

@@ -138,8 +138,13 @@ TestNode::TestNode(Env& env, FakeRaftGroup& raft_group, NodeSetup& setup)
 }
 
 wire::MemberInfo TestNode::member_info() const {
-  return {setup.node,      setup.disk.replica,          setup.boot_id,
-          setup.http_addr, cat(setup.host, ":", kPort), {setup.disk_id}};
+  return {setup.node,
+          setup.disk.replica,
+          setup.boot_id,
+          setup.http_addr,
+          cat(setup.host, ":", kPort),
+          {setup.disk_id},
+          {"dev", kSupportedFeatureLevel}};
 }
 
 Task<Result<>> TestNode::adopt(std::uint64_t cluster_id,

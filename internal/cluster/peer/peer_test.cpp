@@ -239,6 +239,20 @@ TEST(Peers, UnknownRoute_WrongLaneAndBadMethod_AreDeclinedPolitely) {
   c.stop_all();
 }
 
+TEST(Peers, UnknownRouteOfAnIncompleteServer_IsUnavailableWhateverItsSize) {
+  TestCluster c(2);
+  c.net.faults.split_read = c.net.faults.partial_write = 0;
+  c.setup(1).server.why_incomplete = "it is starting";
+  c.boot_all();
+  for (const std::size_t bytes : {0U, 2U << 20U}) {
+    const auto declined = c.call(0, 1, "/peer/v1/later", Lane::data, std::string(bytes, 'x'));
+    ASSERT_TRUE(declined);
+    EXPECT_EQ(declined.value().status, 503);
+    EXPECT_TRUE(contains(declined.value().body, "it is starting"));
+  }
+  c.stop_all();
+}
+
 TEST(Peers, AnswerOverTheLimit_IsUnknownOutcome) {
   TestCluster c(2);
   c.setup(0).peers.lanes[2].answer_bytes_max = 1000;

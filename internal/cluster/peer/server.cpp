@@ -258,6 +258,8 @@ http::Admission Server::State::admit(http::Request& request) const {
   if (const http::Route* route = request.match.route) {
     admission.body_bytes_max = route->options.body_bytes_max;
     admission.cancel_when_gone = route->options.cancel_when_gone;
+  } else if (!options.why_incomplete.empty()) {
+    admission.body_bytes_max = options.buffered_bytes_max;  // a 413 would be final too
   }
   return admission;
 }
@@ -286,6 +288,8 @@ Answering Server::State::decline(int status, std::string why) {
 
 // Returns the handler's task, or a refusal if the caller may not use the route on this lane.
 Answering Server::State::answer(http::Request&& request) {
+  if (!request.match && !options.why_incomplete.empty())
+    return decline(503, options.why_incomplete);
   if (!request.match)
     return decline(400, cat("unknown call ", to_string(request.method), ' ', request.path(),
                             ": not known to this release"));

@@ -54,6 +54,9 @@ struct ServerOptions {
   Nanos idle_timeout = std::chrono::seconds(60);
   std::size_t buffered_bytes_max = 512u << 20;  // request bodies, all connections
   Nanos deadline_max = std::chrono::minutes(10);
+  // If it is set, the server lacks routes only for now, and declines their calls with 503 and this
+  // text. Callers take a 400 for final.
+  std::string why_incomplete = {};
 };
 
 struct ServerStats {

@@ -45,6 +45,7 @@ void describe(WhoAnswer& m, json::Table& t) {
   }
   t("leader", m.leader);
   t.objects("members", m.members, describe, raft::kMembersMax);
+  t.optional("feature_level", m.feature_level);
 }
 
 // An optional list with one entry for each of the member's disks.

@@ -38,6 +38,9 @@ struct WhoAnswer {
   std::string leader;  // the leader it knows, or empty
   // The members that this node knows, which may be missing from a new node's cluster.peers.
   std::vector<MemberAddress> members;
+  // The highest level that its release supports. 0 if the node may belong to a cluster below
+  // kOldestServedLevel: it waits for the raise, or its release is from before this field.
+  std::uint64_t feature_level = 0;
   friend bool operator==(const WhoAnswer&, const WhoAnswer&) = default;
 };
 
@@ -50,7 +53,7 @@ struct MemberInfo {
   std::string cluster_addr;
   std::vector<std::string> disks;
   NodeRelease release = {};
-  // The path of each of `disks`, in the same order. An older release sends none.
+  // The path of each of `disks`, in the same order.
   std::vector<std::string> disk_paths = {};
   // The fault of each of `disks` (model/disk_fault.h), or empty if none has one.
   std::vector<std::string> disk_faults = {};
@@ -75,8 +78,7 @@ struct JoinAnswer {
   friend bool operator==(const JoinAnswer&, const JoinAnswer&) = default;
 };
 
-// A node's report for drains and stops, above all on the messages that it accepted. An older
-// release sends neither `refuses_produce` nor `unanswered`, so such a node never counts as empty.
+// A node's report for drains and stops, above all on the messages that it accepted.
 struct DrainStatus {
   RaftIndex drain_id{0};  // 0: not draining, as far as the node knows
   // The node responds 503 to produce requests because of that drain. It will also do so after a
@@ -118,7 +120,7 @@ struct DiskCapacity {
   friend bool operator==(const DiskCapacity&, const DiskCapacity&) = default;
 };
 struct MemberCapacity {
-  std::vector<DiskCapacity> disks;  // empty: not reported (an older release)
+  std::vector<DiskCapacity> disks;  // empty: not measured yet
   std::vector<RaftIndex> moves;     // the moves whose bytes are already subtracted
   friend bool operator==(const MemberCapacity&, const MemberCapacity&) = default;
 };
@@ -128,7 +130,7 @@ struct HeartbeatRequest {
   DrainStatus drain;
   MemberCapacity capacity = {};
   UnixMillis wall{0};            // the member's wall clock if it vouches for it, and otherwise 0
-  UnixMillis doubted_wall{0};    // the same clock if it does not; older releases leave it out
+  UnixMillis doubted_wall{0};    // the same clock if it does not
   UnixMillis confirmed_time{0};  // the time that it uses, if two clocks have agreed on that; or 0
   friend bool operator==(const HeartbeatRequest&, const HeartbeatRequest&) = default;
 };
@@ -139,8 +141,8 @@ struct HeartbeatAnswer {
   RaftIndex index{0};
   std::uint64_t term = 0;
   std::string leader;
-  // The time according to a majority of the members' wall clocks (from an older release, the
-  // leader's clock); 0: unknown. A member whose clock differs by five minutes expires no data.
+  // The time according to a majority of the members' wall clocks; 0: unknown. A member whose clock
+  // differs by five minutes expires no data.
   UnixMillis wall{0};
   // The bounds of the true time, unless several clocks are wrong; 0: unknown.
   UnixMillis earliest{0}, latest{0};
@@ -206,7 +208,7 @@ Result<JoinRequest> decode_join_request(std::string_view body);
 Result<JoinAnswer> decode_join_answer(std::string_view body);
 Result<HeartbeatRequest> decode_heartbeat_request(std::string_view body);
 Result<HeartbeatAnswer> decode_heartbeat_answer(std::string_view body);
-// Never fails. A body that is not a refusal (from an older node or a proxy) becomes `unavailable`
+// Never fails. A body that is not a refusal (from the peer server or a proxy) becomes `unavailable`
 // with the body as its text.
 MemberRefusal decode_refusal(int status, std::string_view body);
 

@@ -1,5 +1,4 @@
-// The cluster feature level during a rolling upgrade. A node with the default NodeRelease reports
-// what release 0.1.0 reports.
+// The cluster feature level during a rolling upgrade.
 #include <gmock/gmock.h>
 
 #include "internal/testing/nodetest/traffic_for_test.h"
@@ -11,7 +10,7 @@ using namespace std::chrono_literals;
 
 NodeOptions old_release() {
   NodeOptions options = Running::options();
-  options.release = {};
+  options.release = {"0.15.0", kOldestServedLevel};
   return options;
 }
 
@@ -35,8 +34,8 @@ class FeatureLevel : public testing::Test {
 
 TEST_F(FeatureLevel, NodesAreUpgradedOneByOne_ItRisesAfterTheLastAndSurvivesAPowerCut) {
   for (int node = 1; node <= 3; ++node) {
-    EXPECT_EQ(level(1), kBaseFeatureLevel);
-    EXPECT_EQ(member("n1").version, "") << "release 0.1.0 could not read this field";
+    EXPECT_EQ(level(1), kOldestServedLevel);
+    EXPECT_EQ(member("n3").version, "0.15.0");
     restart(node, Running::options());
   }
   for (int node = 1; node <= 3; ++node) EXPECT_EQ(level(node), kSupportedFeatureLevel);
@@ -51,36 +50,12 @@ TEST_F(FeatureLevel, NodesAreUpgradedOneByOne_ItRisesAfterTheLastAndSurvivesAPow
   EXPECT_EQ(level(1), kSupportedFeatureLevel);
 }
 
-TEST_F(FeatureLevel, AMemberSupportsOnlyLevelTwo_TheLevelWaitsForItAndAResetIsNotWritten) {
-  NodeOptions second = Running::options();
-  second.release = {"0.2.0", 2};
-  for (int node = 1; node <= 3; ++node) restart(node, second);
-  ASSERT_TRUE(c.on(1, c.admin(1).raise_feature_level({2, c.broker(1).view()->versions.members})));
-  restart(1, Running::options());
-  restart(2, Running::options());
-  EXPECT_EQ(level(1), 2u);
-  const auto proposed = c.on(1, c.running(1).node.metastore().propose(metastore::ResetPartition{}));
-  ASSERT_FALSE(proposed);
-  EXPECT_THAT(proposed.error().text(), testing::HasSubstr("needs cluster feature level 3"));
-  restart(3, Running::options());
-  EXPECT_EQ(level(1), kSupportedFeatureLevel);
-}
-
-TEST_F(FeatureLevel, MembersSupportDifferentLevels_ItRisesToTheLowest) {
-  NodeOptions previous = Running::options();
-  previous.release = {"0.13.0", kOrderingFeatureLevel};
-  restart(1, Running::options());
-  restart(2, previous);
-  restart(3, previous);
-  for (int node = 1; node <= 3; ++node) EXPECT_EQ(level(node), kOrderingFeatureLevel);
-}
-
 TEST_F(FeatureLevel, NodeIsDowngradedBeforeTheLastUpgrade_ItStays) {
   restart(1, Running::options());
   restart(2, Running::options());
   restart(1, old_release());
   restart(3, Running::options());
-  EXPECT_EQ(level(2), kBaseFeatureLevel);
+  EXPECT_EQ(level(2), kOldestServedLevel);
   EXPECT_TRUE(c.all_ready());
 }
 
@@ -90,7 +65,7 @@ TEST_F(FeatureLevel, MemberIsDead_OnlyAnAdminRaisesItAndTheOldReleaseIsThenRefus
   c.machine(3).kill(sim::Machine::Kill::process_exit);
   c.sim.run_for(3min);
   ASSERT_EQ(member("n3").status, metastore::MemberStatus::dead);
-  EXPECT_EQ(level(1), kBaseFeatureLevel);
+  EXPECT_EQ(level(1), kOldestServedLevel);
 
   ASSERT_TRUE(raise(c.broker(1).view()->versions.members));
   EXPECT_EQ(level(1), kSupportedFeatureLevel);
@@ -107,16 +82,7 @@ TEST_F(FeatureLevel, MembersChangedSinceTheyWereAsked_TheRaiseIsRefused) {
   const auto raised = raise(asked);
   ASSERT_FALSE(raised);
   EXPECT_EQ(raised.error().code(), Errc::conflict);
-  EXPECT_EQ(level(1), kBaseFeatureLevel);
-}
-
-TEST_F(FeatureLevel, CommandOfAHigherLevel_IsNotWritten) {
-  metastore::RegisterMember entry{"n1", "n1:1", "n1:2", "boot", {"disk"}, UnixMillis(1)};
-  entry.version = "dev";
-  entry.feature_level = 2;
-  const auto proposed = c.on(1, c.running(1).node.metastore().propose(entry));
-  ASSERT_FALSE(proposed);
-  EXPECT_THAT(proposed.error().text(), testing::HasSubstr("needs cluster feature level 2"));
+  EXPECT_EQ(level(1), kOldestServedLevel);
 }
 
 TEST_F(FeatureLevel, RaisedBeyondWhatABinarySupports_ANodeThatAppliesItExits) {
