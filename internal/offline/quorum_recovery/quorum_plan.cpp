@@ -170,7 +170,13 @@ Result<QuorumPlan> plan_quorum_recovery(State& state, const raft::StartState& lo
   plan.former_members = former_members(state, group, node);
   NARAD_TRY(check_survivor(state, plan));
 
+  // Every later member must be able to tell former members that they were replaced. The raise is an
+  // entry, because applying it also converts what earlier levels stored.
+  plan.feature_level_before = state.feature_level;
+  plan.feature_level_after = kSupportedFeatureLevel;
   std::vector<metastore::Command> commands = cancel_moves(state, plan, now);
+  commands.emplace(commands.begin(),
+                   metastore::RaiseFeatureLevel{kSupportedFeatureLevel, state.versions.members});
   state.members.for_each([&](const auto& member) {
     if (member->id != node) commands.emplace_back(metastore::MarkDead{member->id, member->stamp});
   });
@@ -189,9 +195,6 @@ Result<QuorumPlan> plan_quorum_recovery(State& state, const raft::StartState& lo
   }
   forget_in_sync_sets(state, plan);
   state.cluster_id = to_hex16(new_cluster_id);
-  // Every later member must be able to tell former members that they were replaced.
-  plan.feature_level_before = state.feature_level;
-  plan.feature_level_after = state.feature_level = kSupportedFeatureLevel;
   return plan;
 }
 

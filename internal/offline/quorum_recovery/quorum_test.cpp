@@ -233,11 +233,11 @@ TEST_F(Quorum, ThreeOfFiveLost_TheOtherSurvivorKeepsItsWalAndTheDeadAreDecommiss
 }
 
 TEST_F(Quorum, NonVoterAtAnOlderLevel_IsRecoveredAndSoIsItsSuccessor) {
-  start(4, kBaseFeatureLevel);
+  start(4, kOldestServedLevel);
   ASSERT_EQ(voters(4), "n1n2n3");
   for (int i : {1, 2}) lose(i);
   c.machine(3).kill(Kill::power_cut);
-  EXPECT_EQ(recover(4).plan.feature_level_before, kBaseFeatureLevel);
+  EXPECT_EQ(recover(4).plan.feature_level_before, kOldestServedLevel);
   EXPECT_EQ(c.broker(4).view()->feature_level, kSupportedFeatureLevel);
   for (int i : {1, 2}) boot(i);
   ASSERT_TRUE(until([&] { return voters(4) == "n1n2n4"; }));
@@ -399,6 +399,22 @@ TEST(QuorumPlan, UncommittedEntries_AreAppliedUnlessTheyWouldDeleteMessages) {
   EXPECT_THAT(plan_quorum_recovery(state, log, "n1", 2, UnixMillis(0)).value().skipped_changes,
               IsEmpty());
   EXPECT_TRUE(state.was_deleted("t", Incarnation(7)));
+}
+
+TEST(QuorumPlan, LogOfTheFirstLevel_IsConvertedAsByAnyRaise) {
+  const PartitionId p(0);
+  metastore::State before;
+  (void)plan_quorum_recovery(before, log_ending_with({}), "n1", 2, UnixMillis(0));
+  const std::string owner = before.assignment("t", p)->owner_node;
+  const std::string survivor = owner == "n1" ? "n2" : "n1";
+  const raft::StartState log =
+      log_ending_with({metastore::MarkUsed{"t", Incarnation(7), p, owner, "d"},
+                       metastore::SetTarget{"t", Incarnation(7), p, owner, RaftIndex(0), survivor,
+                                            "d", "operator"}});
+  metastore::State state;
+  ASSERT_TRUE(plan_quorum_recovery(state, log, survivor, 2, UnixMillis(0)));
+  EXPECT_EQ(state.feature_level, kSupportedFeatureLevel);
+  EXPECT_TRUE(state.assignment("t", p)->pin_on_arrival);
 }
 
 TEST(QuorumPlan, UncommittedChangesOfARemoteLog_AreAppliedUnlessRecordsExpire) {
