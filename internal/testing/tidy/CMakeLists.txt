@@ -1,4 +1,4 @@
-narad_directory(DEPS pkg/base TEST_LABELS unit)
+narad_directory(DEPS pkg/base internal/core/model TEST_LABELS unit)
 
 # The target headers_alone compiles each header by itself, included twice (./dev lint, ./dev long headers).
 file(GLOB_RECURSE _headers RELATIVE ${CMAKE_SOURCE_DIR} CONFIGURE_DEPENDS

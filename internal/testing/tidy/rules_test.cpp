@@ -332,6 +332,20 @@ TEST(Links, FromTheManualIntoTheSources_AreFound) {
   EXPECT_THAT(lines(check_links(tree)), ElementsAre(2, 3, 4));
 }
 
+TEST(FeatureLevels, GatesOfOldLevels_AreFoundOutsideTheReplay) {
+  const std::string code =
+      "bool a = state.feature_level >= 13;\n"
+      "constexpr int kLeasesFeatureLevel = 14;\n"
+      "bool b = local.feature_level() < 5;\n"
+      "int c = kBaseFeatureLevel;\n"
+      "constexpr int kNewFeatureLevel = 99;\n"
+      "bool d = row.feature_level == 0 || state.feature_level < kNewFeatureLevel;\n";
+  const Tree tree{{"internal/a/a.cpp", code},
+                  {"internal/a/a_test.cpp", code},
+                  {"internal/cluster/metastore/rules/earlier_levels.h", code}};
+  EXPECT_THAT(lines(check_feature_levels(tree)), ElementsAre(1, 2, 3, 4));
+}
+
 TEST(Requirements, IdsInTestNames_AreHeldAgainstTheList) {
   Tree tree = {{"internal/a/a_test.cpp",
                 "TEST(Freeze, FRZ_1_arms_one_partition) {}\n"

@@ -90,6 +90,9 @@ inline constexpr std::size_t kLinesMax = 1000;
 Findings check_shape(const Tree& tree);
 // Finds words that mark unfinished work, and paths of a developer's machine.
 Findings check_words(const Tree& tree);
+// Outside tests and the replay's rules, no code compares a feature level with a number, or names a
+// level that every served cluster has.
+Findings check_feature_levels(const Tree& tree);
 // Every directory with sources has a README.md of at most a screen.
 Findings check_readmes(const Tree& tree);
 // Test names are Subject_Situation_Outcome with at most three requirement ids. No test is disabled.

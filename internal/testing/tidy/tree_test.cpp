@@ -107,6 +107,9 @@ TEST(Repository, Cores_NeitherWaitNorStore) {
 
 TEST(Repository, Files_KeepTheirShape) { EXPECT_EQ(to_text(check_shape(tree())), ""); }
 TEST(Repository, Words_AreFinished) { EXPECT_EQ(to_text(check_words(tree())), ""); }
+TEST(Repository, FeatureLevels_HaveNoOldGates) {
+  EXPECT_EQ(to_text(check_feature_levels(tree())), "");
+}
 TEST(Repository, Directories_HaveReadmes) { EXPECT_EQ(to_text(check_readmes(tree())), ""); }
 TEST(Repository, Tests_AreNamedAsSentences) { EXPECT_EQ(to_text(check_test_names(tree())), ""); }
 
