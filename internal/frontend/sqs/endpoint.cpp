@@ -172,6 +172,60 @@ Task<Result<void>> Endpoint::find_signer(const Result<Signature>& signature) {
 Task<std::optional<http::Response>> Endpoint::refuse_before_body(const http::Request& request) {
   const Nanos began = context_.env.clock.mono();
   const Result<Signature> signature = read_signature(request);
+  Result<void> may = check_servable(request);
+  if (may) may = co_await find_signer(signature);
+  if (may) co_return std::nullopt;
+  http::Response refusal = fault_response(may.error());
+  finish(request, refusal, 0, began);
+  co_return refusal;
+}
+
+Task<Result<void>> Endpoint::authenticate(http::Request& request,
+                                          const Result<Signature>& signature) {
+  NARAD_CO_TRY(co_await find_signer(signature));
+  // A body that was not read cannot be verified.
+  if (request.body_too_large) co_return body_too_large(request);
+  objstore::Sha256 body_hash{};
+  if (request.body.size() <= kHashInlineBytesMax) {
+    body_hash = objstore::sha256(as_bytes(request.body));
+  } else {
+    const auto body = std::make_shared<std::string>(std::move(request.body));
+    auto job = [body] { return objstore::sha256(as_bytes(*body)); };
+    body_hash = co_await blocking(context_.env, "hash a request", std::move(job));
+    request.body = std::move(*body);
+  }
+  security::AccessKeys& keys = context_.security.access_keys();
+  const Signature& given = signature.value();
+  metastore::UserPtr user = keys.user_of(*context_.broker.view(), given.key_id);
+  if (user == nullptr) co_return unknown_key();
+  const std::optional<objstore::Sha256> signing_key = keys.signing_key(given.key_id, given.scope);
+  if (!signing_key) {
+    co_return fault(Fault::invalid_client_token_id,
+                    "This access key was made under another NARAD_ACCESS_KEY_SECRET than this node "
+                    "has. Give every node the same one, or make a new key.");
+  }
+  NARAD_CO_TRY(verify_signature(request, given, body_hash, *signing_key));
+  const auto wait = context_.security.rates().admit(user->username, context_.env.clock.mono());
+  if (wait) {
+    co_return Error(Errc::busy, cat("Request is throttled: user ", user->username,
+                                    " is over a rate limit for ", format_duration(*wait), '.'));
+  }
+  api::call_of(request).caller = std::move(user);
+  co_return ok();
+}
+
+http::Response Endpoint::failure(const http::Request& request, const Error& error) {
+  if (error.code() == Errc::unknown_outcome) api::call_of(request).outcome_unknown = true;
+  http::Response response = fault_response(error);
+  if (response.status == 500) {
+    NARAD_LOG_ERROR(context_.env.log, "request failed", {"op", request.match.route->pattern},
+                    {"code", to_string(error.code())}, {"error", error});
+  }
+  return response;
+}
+
+Task<http::Response> Endpoint::run(const Action& action, http::Request& request,
+                                   std::string_view region) {
   const Result<void> may = check_may_run(context_, action, request);
   if (!may) co_return failure(request, may.error());
   if (uses_query(request)) {

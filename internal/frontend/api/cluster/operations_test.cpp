@@ -144,12 +144,12 @@ TEST(Decommission, QUA_7_DryRun_NamesWhatTheMemberKeepsInQuarantine) {
       << body;
   expect_fits("DrainVerdict", body);
   kept.copies.resize(responses::NodeCopies::kListedMax + 2, kept.copies.front());
-  const std::string many = verdict_body(waiting_n3(), {}, {{"n3", kept}}, false);
+  const std::string many = verdict_body(waiting_n3(), {}, {{"n3", kept}});
   EXPECT_TRUE(
       has(many, cat(R"("quarantine":{"count":)", responses::NodeCopies::kListedMax + 3, ",")));
   expect_fits("DrainVerdict", many);
   const Error silent(Errc::unreachable, "node n3 did not answer in 1.5s");
-  const std::string unknown = verdict_body(waiting_n3(), {}, {{"n3", silent}}, false);
+  const std::string unknown = verdict_body(waiting_n3(), {}, {{"n3", silent}});
   EXPECT_TRUE(has(unknown, R"("quarantine":{"error":"node n3 did not answer in 1.5s"}})"))
       << unknown;
   expect_fits("DrainVerdict", unknown);
@@ -570,7 +570,7 @@ TEST(OperationAnswers, NameTheCopiesThePinAndTheQueuedMove) {
   stop.replicated = drain.replicated;
   const std::string replicated =
       cat(R"("replicated":{"count":2,"partitions":[{"topic":"orders","partition":3,)", copies_json);
-  for (const auto& [schema, body] : {std::pair("DrainVerdict", verdict_body(drain, {}, {}, false)),
+  for (const auto& [schema, body] : {std::pair("DrainVerdict", verdict_body(drain, {}, {})),
                                      std::pair("StopVerdict", stop_body(stop))}) {
     EXPECT_NE(body.find(replicated), std::string::npos) << body;
     expect_fits(schema, body);
@@ -590,7 +590,7 @@ TEST(OperationAnswers, NameTheCopiesThePinAndTheQueuedMove) {
 }
 
 TEST(OperationAnswers, FitTheirSchemas) {
-  expect_fits("DrainVerdict", verdict_body(hopeless_n3(), {}, {}, false));
+  expect_fits("DrainVerdict", verdict_body(hopeless_n3(), {}, {}));
   expect_fits("Refusal", refuse(hopeless_drain(hopeless_n3())).body);
   RebalanceOutcome made;
   made.cleared = {{{"orders", PartitionId(1)}, "n9", "target_dead"}};
@@ -617,7 +617,7 @@ TEST(OperationAnswers, EveryRule_IsInTheDocument) {
   for (const DrainRule rule : kDrainRules) {
     DrainVerdict verdict = waiting_n3();
     verdict.reasons = {{rule, "so it is"}};
-    expect_fits("DrainVerdict", verdict_body(verdict, {}, {}, false));
+    expect_fits("DrainVerdict", verdict_body(verdict, {}, {}));
   }
   for (const StopRule rule : kStopRules) {
     expect_fits("StopVerdict", stop_body({"n3", {{rule, "so it is"}}, UnixMillis(5000)}));

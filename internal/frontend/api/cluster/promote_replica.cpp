@@ -84,8 +84,7 @@ Task<http::Response> promote_replica(Context& context, http::Request request) {
   operations::PromotionVerdict verdict = operations::judge_promotion(*row, survey, query.to);
   // A replica of a tiered log removes segments as the metastore says, without its owner's marks.
   if (verdict.lost_at_least > 0 || !verdict.unchecked.empty()) {
-    verdict.older_lost_below =
-        std::max(verdict.older_lost_below, operations::tiered_stragglers_below(*view, row->remote));
+    verdict.older_lost_below = std::max(verdict.older_lost_below, row->remote.start);
   }
   if (!query.dry_run) {
     if (replicas == nullptr || !verdict.allowed()) {

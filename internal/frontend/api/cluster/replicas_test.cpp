@@ -104,7 +104,7 @@ TEST(ReplicatedTopic, BadNumbers_AreRefusedWithTheirLimits) {
 }
 
 TEST(ReplicatedTopic, Factor_IsChangedWithinItsLimits) {
-  ThreeMembers f(1, 8);
+  ThreeMembers f;
   ASSERT_THAT(f.create("orders", R"(,"replication_factor":2)"), responds(201, ""));
   EXPECT_THAT(f.change(R"({"replication_factor":8})"), responds(400, "between 1 and 7"));
   EXPECT_THAT(f.change(R"({"replication_factor":4})"), responds(400, "cluster has 3"));

@@ -30,8 +30,8 @@ void write_replicas(json::Writer& w, const metastore::State& state, const Partit
   if (any) w.end_array();
 }
 
-Offset older_lost_below(const metastore::State& state, const PartitionReset& r) {
-  return r.from_store ? operations::tiered_stragglers_below(state, r.remote) : Offset(0);
+Offset older_lost_below(const PartitionReset& r) {
+  return r.from_store ? r.remote.start : Offset(0);
 }
 
 void write_reset(json::Writer& w, const metastore::State& state, const PartitionReset& r) {
@@ -50,7 +50,7 @@ void write_reset(json::Writer& w, const metastore::State& state, const Partition
     w.member("start_offset", r.remote.start).member("end_offset", r.remote.end);
     w.member("segments", r.remote.segments).member("bytes", r.remote.bytes);
     w.member("kept", r.from_store).end_object();
-    if (const Offset below = older_lost_below(state, r); below > Offset(0))
+    if (const Offset below = older_lost_below(r); below > Offset(0))
       w.member("older_lost_below", below);
   }
   write_replicas(w, state, r);
@@ -89,7 +89,7 @@ http::Response refuse_resets(const std::vector<PartitionReset>& resets) {
 }
 
 // Returns the text that the audit log adds to the request's subject.
-std::string given_up(const metastore::State& state, const std::vector<PartitionReset>& resets) {
+std::string given_up(const std::vector<PartitionReset>& resets) {
   constexpr std::size_t kNamedMax = 20;
   std::string text;
   std::size_t count = 0;
@@ -97,7 +97,7 @@ std::string given_up(const metastore::State& state, const std::vector<PartitionR
     if (!r.done() || ++count > kNamedMax) continue;
     text += cat(count == 1 ? ", giving up the messages of " : ", ", to_string(r.partition), " (",
                 r.owner, " to ", r.to, r.from_store ? ", except those in the object store)" : ")",
-                operations::and_older_messages(older_lost_below(state, r)));
+                operations::and_older_messages(older_lost_below(r)));
   }
   if (count > kNamedMax) text += cat(" and ", count - kNamedMax, " more");
   return text;
@@ -124,7 +124,7 @@ Task<http::Response> reset(Context& context, const http::Request& request, Reset
   params.user = security::name_of(call.caller);
   const auto resets = co_await context.admin.reset_partitions(std::move(params));
   if (!resets) co_return fail_operation(context, call, "reset partition", resets.error());
-  call.target += given_up(*context.broker.view(), resets.value());
+  call.target += given_up(resets.value());
   if (!dry_run && !std::ranges::all_of(resets.value(), &PartitionReset::allowed)) {
     co_return refuse_resets(resets.value());
   }

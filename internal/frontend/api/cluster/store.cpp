@@ -101,9 +101,7 @@ Task<Result<std::string>> run_give_up(Context& context, const http::Request& req
   write_offset_ranges(w.begin_object().member("given_up", accepted), "offsets", ranges);
   const metastore::ViewPtr view = context.broker.view();
   const Assignment* row = view->assignment(id.topic, id.partition);
-  const Offset older = row == nullptr || ranges.empty()
-                           ? Offset(0)
-                           : operations::tiered_stragglers_below(*view, row->remote);
+  const Offset older = row == nullptr || ranges.empty() ? Offset(0) : row->remote.start;
   if (older > Offset(0)) {
     w.member("older_lost_below", older);
     call_of(request).target += operations::and_older_messages(older);

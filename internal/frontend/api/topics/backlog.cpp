@@ -96,12 +96,10 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
         .member("exhausted", backlog.exhausted)
         .member("complete", backlog.partitions_unavailable == 0);
     if (rows[i]->topic.ordering.ordered) w.member("behind_key", backlog.behind_key);
-    if (backlog.consumers) {
-      w.member("oldest_ready_age_seconds", backlog.ready_age_ms / 1000);
-      w.key("produced_per_second").raw(format_rate(backlog.produced_per_ks));
-      w.key("settled_per_second").raw(format_rate(backlog.settled_per_ks));
-      w.member("consumers", *backlog.consumers);
-    }
+    w.member("oldest_ready_age_seconds", backlog.ready_age_ms / 1000);
+    w.key("produced_per_second").raw(format_rate(backlog.produced_per_ks));
+    w.key("settled_per_second").raw(format_rate(backlog.settled_per_ks));
+    w.member("consumers", backlog.consumers);
     w.member("finished_bytes", backlog.finished_bytes);
     w.key("failed_per_second").raw(format_rate(backlog.failed_per_ks));
     w.key("dead_lettered_per_second").raw(format_rate(backlog.dead_lettered_per_ks));

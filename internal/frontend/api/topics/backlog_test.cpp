@@ -40,13 +40,16 @@ TEST(Backlog, Topics_ArePagedWithTheirTotalsAndTheSilentNodes) {
   EXPECT_THAT(f.get("/v1/backlog?limit=2").body, StartsWith(R"({"next_page_token":"b",)"));
   EXPECT_THAT(backlogs.asked, ElementsAre("a", "b"));
   const std::string id = to_hex16(f.broker.view()->topics.get("c")->topic.incarnation.value());
-  EXPECT_EQ(f.get("/v1/backlog?limit=2&page_token=b").body,
-            cat(R"({"next_page_token":"","topics":[{"name":"c","id":")", id,
-                R"(","partitions":3,"partitions_unavailable":1,"backlog":500,"in_flight":2,)"
-                R"("size_bytes":4096,"oldest_age_seconds":12,"ready":498,"delayed":0,)"
-                R"("exhausted":0,"complete":false}],)"
-                R"("unavailable_nodes":[{"node":"n3","error":"the node is dead"}]})",
-                "\n"));
+  EXPECT_EQ(
+      f.get("/v1/backlog?limit=2&page_token=b").body,
+      cat(R"({"next_page_token":"","topics":[{"name":"c","id":")", id,
+          R"(","partitions":3,"partitions_unavailable":1,"backlog":500,"in_flight":2,)"
+          R"("size_bytes":4096,"oldest_age_seconds":12,"ready":498,"delayed":0,)"
+          R"("exhausted":0,"complete":false,"oldest_ready_age_seconds":0,)"
+          R"("produced_per_second":0.000,"settled_per_second":0.000,"consumers":0,"finished_bytes":0,)"
+          R"("failed_per_second":0.000,"dead_lettered_per_second":0.000}],)"
+          R"("unavailable_nodes":[{"node":"n3","error":"the node is dead"}]})",
+          "\n"));
   EXPECT_EQ(f.get("/v1/backlog?limit=0").status, 400);
 }
 
@@ -67,7 +70,7 @@ TEST(Backlog, WithSecurity_ShowsOnlyTopicsThatTheCallerMayRead) {
   EXPECT_THAT(backlogs.asked, ElementsAre("orders"));
 }
 
-TEST(Backlog, RatesAndConsumers_AreShownOnceTheNodesReportThem) {
+TEST(Backlog, RatesAndConsumers_AreShown) {
   FakeBacklogs backlogs;
   Fixture f(backlogs.options());
   f.topic("a");
@@ -75,7 +78,7 @@ TEST(Backlog, RatesAndConsumers_AreShownOnceTheNodesReportThem) {
   backlogs.each.consumers = 2;
   EXPECT_THAT(
       f.get("/v1/backlog").body,
-      HasSubstr(R"("produced_per_second":12.040,"settled_per_second":0.000,"consumers":2})"));
+      HasSubstr(R"("produced_per_second":12.040,"settled_per_second":0.000,"consumers":2,)"));
 }
 
 TEST(Backlog, TopicAtRisk_SaysWhy) {

@@ -332,6 +332,12 @@ Result<Attachment> parse_attach(std::string parent, std::string body) {
   return out;
 }
 
+bool TopicChange::has_settings() const {
+  return std::ranges::any_of(topic_settings(), [this](const TopicSetting& setting) {
+    return setting.field.get(settings).has_value();
+  });
+}
+
 Result<TopicChange> parse_change(std::string body, const Options& options) {
   std::int64_t partitions = 0;
   bool reset_retention = false;

@@ -72,7 +72,7 @@ struct TopicChange {
   std::optional<std::string> schema;
   std::optional<std::int64_t> schema_base_version;
   bool names_keep_acked = false;  // the request does, and not only `settings`
-  bool has_settings() const { return metastore::level_of_settings(settings) != 0; }
+  bool has_settings() const;
 };
 // Parses and validates a change request. Returns invalid_argument if a value is invalid or the
 // request changes nothing.

@@ -52,9 +52,6 @@ struct Inherited {
   }
 };
 
-// Returns the feature level that a command's settings need, apart from those that
-// refuse_retries() checks.
-template <class C>
 // Applies the settings of a change.
 Task<Result<ChangeReport>> change_settings(Context& context, const Call& call,
                                            metastore::TopicRowPtr old,
