@@ -33,7 +33,7 @@ Task<Result<void>> register_alone(Env& env, metastore::Metastore& metastore, Lon
     metastore::Command command = found;
     NARAD_CO_TRY(co_await commit_alone(metastore, std::move(command)));
   }
-  // The raise comes first, because the metastore takes no other entry at a level that is too old.
+  // The raise comes first, so that no member is registered at a level that is not served.
   if (metastore.view()->feature_level < self.release.feature_level) {
     metastore::Command raise = metastore::RaiseFeatureLevel{self.release.feature_level,
                                                             metastore.view()->versions.members};
