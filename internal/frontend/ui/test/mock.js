@@ -168,6 +168,7 @@ function smallCluster() {
     '/v1/topics/unused': details(topics[1], {owner_node: 'n4', owner_liveness: 'dead'}),
     '/v1/topics/orders/consumers': consumers('orders'),
     '/v1/topics/unused/consumers': consumers('unused'),
+    '/v1/topics/orders/messages': {messages: [], next_page_token: '', unavailable_partitions: []},
     '/v1/topics/orders/redrives': {redrives: []},
     '/v1/topics/unused/redrives': {redrives: []},
     '/v1/backlog': {
