@@ -67,7 +67,6 @@ class Padding {
   std::uint64_t end() const { return end_; }
   // Whether removing the zeros would free space.
   bool takes_space() const { return held_ > 0; }
-  bool pads_quiet_files() const { return budget_ && budget_->pads_quiet_files_; }
   // Call once the file has been truncated or replaced.
   void forget();
 

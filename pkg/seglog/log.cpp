@@ -243,9 +243,8 @@ Result<void> SegmentedLog::write_frames(ByteView frames, bool has_records) {
   // long as zeros remain to tell recovery so.
   const std::uint64_t end = active_.bytes + frames.size();
   const bool grew = end > padding_.end();
-  const std::int64_t lag_ms = padding_.pads_quiet_files() ? kPaddedTimeLagMs : kFormerTimeLagMs;
-  must_store_time_ =
-      !grew && (end == padding_.end() || std::abs(wall_of(clock_).minus(stored_time_)) >= lag_ms);
+  must_store_time_ = !grew && (end == padding_.end() ||
+                               std::abs(wall_of(clock_).minus(stored_time_)) >= kPaddedTimeLagMs);
   if (grew || must_store_time_) stored_time_ = earliest;
   // Zeros make a segment younger at the next crash. After each restart's marker, that would add up.
   if (has_records || padding_.end() > 0)

@@ -16,8 +16,6 @@ inline constexpr std::int64_t kFileTimeToleranceMs = std::int64_t{24} * 3600 * 1
 // After a power failure, the time of a padded segment may be this much earlier than its last write,
 // because fdatasync does not store the time of an overwrite.
 inline constexpr std::int64_t kPaddedTimeLagMs = 60'000;
-// Releases that pad no quiet files allow only for this much.
-inline constexpr std::int64_t kFormerTimeLagMs = 10'000;
 
 struct SegmentTimes {
   UnixMillis modified{0};
