@@ -123,7 +123,7 @@ TEST(BrokerMessages, OwnerState_ComesBackWithAndWithoutRecords) {
   for (const auto& records : {std::vector<LeasedRecord>(), one}) {
     for (const OwnerState& sent :
          {OwnerState{false}, OwnerState{true}, OwnerState{false, FairOffer()},
-          OwnerState{true, never_served}, OwnerState{false, several, true}}) {
+          OwnerState{true, never_served}, OwnerState{false, several}}) {
       OwnerState state{!sent.attended};
       const auto read = decode_leased(encode(records, 0, sent), nullptr, &state);
       ASSERT_TRUE(read);
