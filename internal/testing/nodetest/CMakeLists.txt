@@ -1,2 +1,2 @@
 narad_directory(DEPS pkg/sim internal/node TEST_DEPS pkg/objstore/sim pkg/client internal/operations/backup
-  SWEEPS Bootstrapping.CutAtAnyDiskCall*)
+  SWEEPS Bootstrapping.CutAtAnyDiskCall* UpgradeWaitCrashes.*)

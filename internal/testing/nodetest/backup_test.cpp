@@ -50,11 +50,6 @@ class LiveBackup : public Stragglers {
     co_return std::move(answer.body);
   }
   Task<std::optional<Result<std::string>>> intercept(const backup::Request& request) {
-    if (request.target == "/v1/cluster/features" && !features.empty()) {
-      std::string body = std::move(features.front());
-      features.pop_front();
-      co_return Result<std::string>(std::move(body));
-    }
     if (request.target.find(":batch") == std::string::npos || !outage) co_return std::nullopt;
     const Outage now = *std::exchange(outage, std::nullopt);
     if (now.stores) {
@@ -143,7 +138,6 @@ class LiveBackup : public Stragglers {
   std::string file;
   std::size_t batch_bytes_max = SIZE_MAX;
   std::optional<backup::RestoreProgress> stored;
-  std::deque<std::string> features;  // the next responses of that route
   struct Outage {
     Nanos length;
     bool stores;
@@ -461,17 +455,6 @@ TEST_F(LiveBackup, NodeThatIsDownAndOwnsNothing_DoesNotStopARestore) {
   c.sim.run_for(1min);
   ASSERT_TRUE(restore({.patterns = {}, .append = true}));
   EXPECT_THAT(backlog_of("orders"), ElementsAre(0, 1, 2));
-}
-
-TEST_F(LiveBackup, LevelThatEveryMemberSupports_IsAwaited) {
-  begin_backups();
-  ASSERT_TRUE(back_up().is_finished);
-  remove({"orders"});
-  features = {R"({"feature_level":1,"members":[{"feature_level":14},{"feature_level":13}]})"};
-  EXPECT_THAT(restore().error().text(), HasSubstr("upgrade"));
-  features = {R"({"feature_level":1,"members":[{"feature_level":14},{}]})",
-              R"({"feature_level":1,"members":[{"feature_level":14},{"feature_level":14}]})"};
-  EXPECT_TRUE(restore());
 }
 
 TEST_F(LiveBackup, RestoreThatIsKilledAtAnyStep_ReportsAllNotes) {

@@ -103,47 +103,16 @@ TEST_F(PaddedFiles, SettingIsZero_NothingIsPadded) {
   EXPECT_FALSE(is_padded());
 }
 
-TEST_F(PaddedFiles, OpenPartition_IsPaddedOnlyOnceTheClusterHasTheLevel) {
-  NodeOptions old = Running::options();
-  old.release = {"0.13.0", kPaddingFeatureLevel - 1};
-  for (const int node : {1, 2, 3}) boot_member(c, node, node == 3 ? old : Running::options());
-  wait_until([&] { return c.all_ready(); });
-  parent = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
-  place(parent, 2);
-  commit_singly(12);
-  EXPECT_FALSE(is_padded(2));
-  c.machine(3).kill(sim::Machine::Kill::process_exit);
-  boot_member(c, 3, Running::options());
-  wait_until([&] { return c.broker(2).view()->feature_level >= kPaddingFeatureLevel; });
-  commit_singly(12);
-  EXPECT_TRUE(is_padded(2));
-}
-
-TEST_F(PaddedFiles, QuietPartition_IsPaddedOnlyOnceTheClusterHasTheLevel) {
-  NodeOptions old = Running::options();
-  old.release = {"0.14.0", kQuietPaddingFeatureLevel - 1};
-  for (const int node : {1, 2, 3}) boot_member(c, node, node == 3 ? old : Running::options());
-  wait_until([&] { return c.all_ready(); });
-  parent = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
-  place(parent, 2);
-  const auto work = [&] {
-    for (int n = 0; n < 2; ++n) {
-      commit_singly(1);
-      ASSERT_EQ(consume_all(c, 1, parent).size(), 1U);
-      c.sim.run_for(1s);
-    }
-  };
-  const std::string acks = join_path(kOrdersDirectory, "consumer.acks");
-  work();
-  EXPECT_FALSE(is_padded(2));
-  EXPECT_LT(disk(2).seen_size(acks), kPaddingBlockBytes);
-  c.machine(3).kill(sim::Machine::Kill::process_exit);
-  boot_member(c, 3, Running::options());
-  wait_until([&] { return c.broker(2).view()->feature_level >= kQuietPaddingFeatureLevel; });
-  work();
+TEST_F(PaddedFiles, QuietPartition_IsPaddedToItsBlocks) {
+  begin(3);
+  for (int n = 0; n < 2; ++n) {
+    commit_singly(1);
+    ASSERT_EQ(consume_all(c, 1, parent).size(), 1U);
+    c.sim.run_for(1s);
+  }
   c.sim.run_for(45s);
   EXPECT_EQ(disk(2).seen_size(segment), kPaddingBlockBytes);
-  EXPECT_EQ(disk(2).seen_size(acks), kPaddingBlockBytes);
+  EXPECT_EQ(disk(2).seen_size(join_path(kOrdersDirectory, "consumer.acks")), kPaddingBlockBytes);
 }
 
 // ---- a high watermark that acks make up for ----------------------------------------------------
@@ -307,7 +276,6 @@ class NewReplicas : public NewTopic {
  protected:
   void SetUp() override {
     begin(3);
-    wait_until([&] { return c.broker(1).view()->feature_level == kSupportedFeatureLevel; });
     replicate();
     place(parent, 1);
     wait_until([&] { return row(parent).in_sync.size() == 3 && !row(parent).moving(); });

@@ -18,7 +18,6 @@ class ConsumerFailover : public FanoutTest {
       return std::make_unique<ScriptedTarget>(inner, script);
     };
     start(3);
-    wait_until([&] { return c.broker(1).view()->feature_level >= kReplicationFeatureLevel; });
     ASSERT_TRUE(c.on(1, c.broker(1).delete_topic("orders")));
     parent = c.on(1, c.broker(1).create_topic(replicated("orders"))).value();
     ASSERT_EQ(owner_of(c, parent), 2);

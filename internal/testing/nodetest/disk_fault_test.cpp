@@ -180,12 +180,12 @@ TEST_F(SecondDisk, OpenedReadOnly_ServesItsRecordsAndCommitsOnceWritable) {
 // Three nodes with two used partitions each. Node 3 is then started without its data.
 class BareMountPoint : public testing::Test {
  protected:
-  void begin(std::uint64_t feature_level) {
-    options.release.feature_level = feature_level;
+  void begin(const std::function<void()>& before_restart = {}) {
     ASSERT_TRUE(start_three(c, options));
     c.sim.run_for(20s);
     topic = c.on(1, c.broker(1).create_topic(topic_spec("t", 6))).value();
     for (std::uint32_t p = 0; p < 6; ++p) payloads.merge(produce_some(c, topic, p, 2));
+    if (before_restart) before_restart();
     restart_n3_after("/data", "/volume");
   }
   void restart_n3_after(const std::string& from, const std::string& to) {
@@ -224,17 +224,30 @@ class BareMountPoint : public testing::Test {
 };
 
 TEST_F(BareMountPoint, ReceivesNoRecords_SoTheMountHidesNone) {
-  begin(kSupportedFeatureLevel);
+  begin();
   expect_the_mount_to_hide_nothing();
 }
 
-TEST_F(BareMountPoint, BelowTheFeatureLevelOfFaults_TheNodeItselfRefusesRecords) {
-  begin(kBaseFeatureLevel);
+// The metastore takes no pinned partition off the disk.
+TEST_F(BareMountPoint, UnusedPartitionIsPinnedToIt_TheNodeItselfRefusesRecords) {
+  Topic pinned;
+  begin([&] {
+    pinned = c.on(1, c.broker(1).create_topic(topic_spec("pinned", 1))).value();
+    const metastore::SetPins pin{pinned.name, pinned.incarnation, {0}, true};
+    ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(pin)).value().done());
+    ASSERT_TRUE(owner_of(c, pinned) == 3 || move_to(c, pinned, 3));
+  });
+  ASSERT_EQ(owner_of(c, pinned), 3);
+  const auto opened =
+      c.on(3, c.running(3).node.partitions().open({pinned.name, PartitionId(0)}, pinned.incarnation,
+                                                  storage::OpenFor::commit));
+  ASSERT_FALSE(opened);
+  EXPECT_THAT(opened.error().text(), testing::HasSubstr("receives no partitions"));
   expect_the_mount_to_hide_nothing();
 }
 
 TEST_F(BareMountPoint, ItsPartitionsAreReset_TheNodeReceivesAgain) {
-  begin(kSupportedFeatureLevel);
+  begin();
   ASSERT_TRUE(c.on(1, c.admin(1).reset_partitions({std::nullopt, "n3", "", false})));
   c.sim.run_for(3min);
   EXPECT_FALSE(has_trouble(c, 3, "disk_fault"));

@@ -27,16 +27,9 @@ class Expiring : public QueueTest {
     begin(nodes);
     set(parent, &metastore::TopicPatch::retention_ms, retention_ms);
   }
-  // Leaves three messages of an earlier release ten minutes past their retention, and upgrades.
+  // Upgrades a node whose three messages are ten minutes past their retention.
   void upgrade_with_overdue_messages() {
-    options.release = {"0.12.0", kFairQueueFeatureLevel - 1};
-    begin_short(1);
-    accept(parent, 3);
-    c.sim.run_for(12min);
-    c.machine(1).kill(sim::Machine::Kill::process_exit);
-    Config config = lone_config();
-    config.cluster.node_id = "n1";
-    ASSERT_TRUE(start_alone(c, config));
+    start_recorded("overdue-messages");
     c.sim.run_for(1min);
   }
   std::uint64_t stored() {

@@ -1,7 +1,6 @@
 // How soon a replicated topic delivers again after the loss of a node, in simulated time.
 #include <gtest/gtest.h>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 
 namespace narad::node {
@@ -18,8 +17,6 @@ struct FailingCluster : Cluster {
 
   FailingCluster(std::uint64_t seed, bool victim_leads) : Cluster(seed) {
     NARAD_ASSERT(start_three(*this));
-    NARAD_ASSERT(sim.run_until(
-        [&] { return broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
     metastore::TopicSpec spec = topic_spec("orders", 3);
     spec.replication_factor = 3;
     topic = on(1, broker(1).create_topic(spec)).value();

@@ -13,7 +13,6 @@ class Failures : public QueueTest {
   void begin_with_dead_letters(std::uint32_t max_deliveries, bool ordered = false) {
     options.serve_http = true;  // for the ages of backlogs
     begin(3);
-    wait_until([&] { return c.broker(1).view()->feature_level >= kCausesFeatureLevel; });
     metastore::TopicSpec spec = topic_spec("dead", 1);
     if (ordered) spec.ordering = {.window_ms = 60'000, .ordered = true};
     dead = c.on(1, c.broker(1).create_topic(spec)).value();

@@ -11,10 +11,8 @@ using namespace std::chrono_literals;
 class FairTopic : public QueueTest {
  protected:
   using Patch = metastore::TopicPatch;
-  void begin_fair(std::uint32_t partitions, std::uint64_t level = kSupportedFeatureLevel) {
-    options.release.feature_level = level;
+  void begin_fair(std::uint32_t partitions) {
     begin(3, partitions);
-    wait_until([&] { return c.broker(1).view()->feature_level >= level; });
     set(parent, &Patch::visibility_timeout_ms, 600'000);
     set(parent, &Patch::fair, true);
   }
@@ -75,13 +73,8 @@ class FairTopic : public QueueTest {
   MessageIdSource job_ids_{3, 4};
 };
 
-// The parameter is the feature level.
-class FairRule : public FairTopic, public ::testing::WithParamInterface<std::uint64_t> {};
-INSTANTIATE_TEST_SUITE_P(Levels, FairRule,
-                         ::testing::Values(kFairTopicsFeatureLevel, kSpareTurnsFeatureLevel));
-
-TEST_P(FairRule, FailedJob_DoesNotStopItsKeyOnAnyOwner) {
-  begin_fair(3, GetParam());
+TEST_F(FairTopic, FailedJob_DoesNotStopItsKeyOnAnyOwner) {
+  begin_fair(3);
   for (std::uint32_t p = 0; p < 3; ++p) {
     const std::string key(1, static_cast<char>('a' + p));
     publish(1, key, p);
@@ -93,8 +86,8 @@ TEST_P(FairRule, FailedJob_DoesNotStopItsKeyOnAnyOwner) {
   }
 }
 
-TEST_P(FairRule, EachOfThreePriorities_IsServedAlsoFromANamedPartition) {
-  begin_fair(1, GetParam());
+TEST_F(FairTopic, EachOfThreePriorities_IsServedAlsoFromANamedPartition) {
+  begin_fair(1);
   for (const int number : {5, 3, 1}) publish(400, cat(number), 0, priority(number));
   std::string named;
   for (int n = 0; n < 15; ++n) {
@@ -109,8 +102,8 @@ TEST_P(FairRule, EachOfThreePriorities_IsServedAlsoFromANamedPartition) {
   }
 }
 
-TEST_P(FairRule, EndlessJobsWithoutKeys_TakeFewWorkersFromUrgentOnesOnAnotherOwner) {
-  begin_fair(3, GetParam());
+TEST_F(FairTopic, EndlessJobsWithoutKeys_TakeFewWorkersFromUrgentOnesOnAnotherOwner) {
+  begin_fair(3);
   publish(100, "", 0);
   publish(400, "u", 1, priority(1));
   int endless = 0;
@@ -122,8 +115,8 @@ TEST_P(FairRule, EndlessJobsWithoutKeys_TakeFewWorkersFromUrgentOnesOnAnotherOwn
   EXPECT_EQ(endless, 3);
 }
 
-TEST_P(FairRule, WokenPolls_ChooseTheBestPriorityOfAllOwners) {
-  begin_fair(3, GetParam());
+TEST_F(FairTopic, WokenPolls_ChooseTheBestPriorityOfAllOwners) {
+  begin_fair(3);
   std::vector<MessagePtr> all;
   for (std::uint32_t p = 0; p < 3; ++p) {
     MessageAttributes attributes = priority(is_here(p) ? 5 : 1);

@@ -27,7 +27,7 @@ FanoutTest::Numbers FanoutTest::numbers(int from, int to) {
   return all;
 }
 
-void FanoutTest::start(int nodes, std::uint32_t partitions, std::int64_t retention_ms) {
+void FanoutTest::boot_nodes(int nodes) {
   options.fanout.target = [this](dispatch::CommitTarget& inner) {
     return std::make_unique<ScriptedTarget>(inner, script);
   };
@@ -41,10 +41,20 @@ void FanoutTest::start(int nodes, std::uint32_t partitions, std::int64_t retenti
     c.machine(i).boot(
         [config, how = options](Env& env) { return std::make_shared<Running>(env, config, how); });
   }
-  wait_until([&] {
-    return (nodes == 1 ? c.ready(1) : c.all_ready()) &&
-           c.broker(1).view()->feature_level >= kFanoutFeatureLevel;
-  });
+  wait_until([&] { return nodes == 1 ? c.ready(1) : c.all_ready(); });
+}
+
+Recording FanoutTest::start_recorded(std::string_view name) {
+  Recording recording(name);
+  recording.restore(c);
+  boot_nodes(recording.nodes());
+  parent = c.broker(1).view()->topics.get("orders")->topic;
+  produced = static_cast<int>(recording.note("produced"));
+  return recording;
+}
+
+void FanoutTest::start(int nodes, std::uint32_t partitions, std::int64_t retention_ms) {
+  boot_nodes(nodes);
   metastore::TopicSpec spec = topic_spec("orders", partitions);
   spec.retention_ms = retention_ms;
   parent = c.on(1, c.broker(1).create_topic(spec)).value();

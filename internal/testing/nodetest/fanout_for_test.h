@@ -6,6 +6,7 @@
 #include <numeric>
 
 #include "internal/storage/fanout_cursors/cursor_file.h"
+#include "internal/testing/nodetest/recorded_for_test.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 
 namespace narad::node {
@@ -39,6 +40,8 @@ class FanoutTest : public ::testing::Test {
 
   // Starts one node or three, and creates the parent. With three, node 2 owns its partition 0.
   void start(int nodes, std::uint32_t partitions = 1, std::int64_t retention_ms = 0);
+  // Starts the nodes of a recording that has the parent, and so upgrades their cluster.
+  Recording start_recorded(std::string_view name);
   void wait_until(const std::function<bool()>& done);
   void place(const Topic& topic, int node);
   Assignment row(const Topic& topic);
@@ -75,6 +78,7 @@ class FanoutTest : public ::testing::Test {
   std::size_t padding = 0;
 
  private:
+  void boot_nodes(int nodes);
   static Task<bool> stop(Node* node);
   static Task<std::vector<StoredRecord>> read_all(Node* node, Topic topic, PartitionId partition);
 };

@@ -4,7 +4,6 @@
 #include <gtest/gtest.h>
 
 #include "internal/cluster/metastore/replica_commands.h"
-#include "internal/core/model/feature_level.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 #include "pkg/base/text.h"
 
@@ -32,12 +31,7 @@ class FourNodes : public ::testing::Test, public Cluster {
   }
   void SetUp() override {
     for (int i = 1; i <= 4; ++i) start(i);
-    ASSERT_TRUE(sim.run_until(
-        [&] {
-          return all_ready() && ready(4) &&
-                 broker(1).view()->feature_level >= kReplicaMovesFeatureLevel;
-        },
-        1min));
+    ASSERT_TRUE(sim.run_until([&] { return all_ready() && ready(4); }, 1min));
     sim.run_for(10s);
   }
   // Pins the partition to `nodes`, with the first as its owner, and gives it 30 messages.

@@ -21,38 +21,13 @@ class Freeing : public QueueTest {
     options.log.segment_bytes = kFreedSegmentBytes;
     padding = 500;
     begin(nodes);
-    wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
     if (keep_acked != 0) set(parent, &metastore::TopicPatch::keep_acked, keep_acked);
   }
-  // The same at the last feature level that carries delayed messages.
-  void begin_carrying(int nodes, std::int64_t keep_acked = kKeepAckedNone) {
-    options.release = {"0.14.0", kStragglersFeatureLevel - 1};
-    begin_freeing(nodes, keep_acked);
-  }
-  // Starts three nodes of the last release that cannot free.
-  void begin_before_freeing() {
+  // The same with a recorded cluster, whose topic keeps its settings.
+  Recording begin_recorded(std::string_view name) {
     options.log.segment_bytes = kFreedSegmentBytes;
-    options.release = {"0.13.0", kFreeingFeatureLevel - 1};
     padding = 500;
-    ASSERT_TRUE(start_three(c, options));
-    c.sim.run_for(std::chrono::seconds(10));
-    const metastore::RaiseFeatureLevel raise{options.release.feature_level,
-                                             c.broker(1).view()->versions.members};
-    const Result<void> raised = c.on(1, c.admin(1).raise_feature_level(raise));
-    ASSERT_TRUE(raised) << raised.error().text();
-    c.sim.run_for(std::chrono::seconds(10));
-    parent = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
-    place(parent, 2);
-  }
-  void upgrade() {
-    options.release = Running::options().release;
-    for (int node = 1; node <= 3; ++node) {
-      c.machine(node).kill(sim::Machine::Kill::process_exit);
-      boot_member(c, node, options);
-      wait_until([&] { return c.all_ready(); });
-      c.sim.run_for(std::chrono::seconds(10));
-    }
-    wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
+    return start_recorded(name);
   }
   void promote_third_node() {
     const metastore::PromoteReplica promotion{"orders", parent.incarnation, PartitionId(0),
@@ -103,18 +78,6 @@ class Freeing : public QueueTest {
   void damage_first_segment(int node) {
     ASSERT_TRUE(c.machine(node).disk().corrupt(segments_in(c.machine(node), "/orders/").at(0), 1000,
                                                std::byte{1}));
-  }
-  // Leaves the only message that is not settled beside its carried copy.
-  void crash_during_a_carry() {
-    finish_jobs(2);
-    c.sim.run_for(std::chrono::seconds(5));
-    const Offset end = files(1).hwm;
-    c.machine(1).disk().fail_call(sim::FsCall::any, 1, true, EIO, "p00000/consumer.");
-    set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
-    wait_until([&] { return files(1).hwm > end; });
-    set(parent, &metastore::TopicPatch::keep_acked, 3'600'000);
-    restart(1, false, [&] { c.machine(1).disk().clear_failures(); });
-    ASSERT_EQ(peek(parent).messages.size(), 2U);
   }
   // Leaves room for about that many bytes before the WAL refuses messages.
   void limit_disk(int node, std::uint64_t room) {

@@ -156,16 +156,10 @@ TEST_F(Freeing, FanoutOnlyParent_NeedsNoConsumer) {
 }
 
 TEST_F(Freeing, FanoutOnlyParent_KeepsWhatNoChildGets) {
-  begin_carrying(1);
-  const MessagePtr carried = accept(parent, 1, delayed_by(30min));
-  finish_jobs(4);
-  c.sim.run_for(40s);
-  create_child("feed");
-  // This carries the reminder to an offset that the child's cursor passes.
-  const Offset attached = files(1).hwm;
-  finish_jobs(4);
-  c.sim.run_for(40s);
-  ASSERT_GT(peek(parent).messages.at(0).second.record.offset, attached);
+  // A reminder from before the child has been carried to an offset that the child's cursor passes.
+  const Offset attached(begin_recorded("carried-past-a-child").note("attached"));
+  const StoredRecord carried = peek(parent).messages.at(0).second.record;
+  ASSERT_GT(carried.offset, attached);
   set(parent, &metastore::TopicPatch::fanout_only, true);
   const MessagePtr redriven = accept(parent, 1, {.headers = {}, .returned = true});
   fill(1);
@@ -175,7 +169,7 @@ TEST_F(Freeing, FanoutOnlyParent_KeepsWhatNoChildGets) {
   c.sim.run_for(10s);
   std::vector<MessageId> left;
   for (const auto& [partition, found] : peek(parent).messages) left.push_back(found.record.id);
-  EXPECT_THAT(left, ::testing::UnorderedElementsAre(carried->id, redriven->id));
+  EXPECT_THAT(left, ::testing::UnorderedElementsAre(carried.id, redriven->id));
 }
 
 TEST_F(Freeing, FanoutOnlyParent_KeepsItsBacklogFromBeforeTheFirstChild) {
@@ -211,15 +205,9 @@ TEST_F(Freeing, FanoutOnlyParent_KeepsThatBacklogAfterAPromotion) {
 }
 
 TEST_F(Freeing, FanoutOnlyParent_KeepsThatBacklogAfterAPromotionByAnEarlierRelease) {
-  begin_before_freeing();
-  replicate();
-  fill(2);
-  const int before = produced;
-  const Topic child = create_child("feed");
-  fill(1);
-  c.sim.run_for(5s);
-  promote_third_node();
-  upgrade();
+  const auto before = static_cast<int>(begin_recorded("promoted-parent").note("before_child"));
+  const Topic child = c.broker(1).view()->topics.get("feed")->topic;
+  c.sim.run_for(10s);
   set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
   set(parent, &metastore::TopicPatch::fanout_only, true);
   c.sim.run_for(5s);
@@ -363,7 +351,7 @@ TEST_F(Freeing, UnreadableRecord_HoldsItsSegmentIfTheTopicBeginsToFreeLater) {
 }
 
 TEST_F(Freeing, UnreadableRecord_ThatAnEarlierReleaseSkippedHoldsItsSegmentUntilItIsGivenUp) {
-  begin_before_freeing();
+  begin_freeing(3, 0);
   finish_jobs(2);
   const Offset damaged = files(2).active.base;
   fill(3);
@@ -373,8 +361,12 @@ TEST_F(Freeing, UnreadableRecord_ThatAnEarlierReleaseSkippedHoldsItsSegmentUntil
   });
   ack_all();
   c.sim.run_for(5s);
+  // Releases before 0.14.0 left no marks.
+  restart(2, true, [&] {
+    for (const Offset mark : marks(2)) ASSERT_TRUE(remove_mark(2, mark));
+    ASSERT_TRUE(c.machine(2).disk().sync_dir(kFreedDirectory));
+  });
   ASSERT_THAT(marks(2), IsEmpty());
-  upgrade();
   set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
   c.sim.run_for(1min);
   ASSERT_EQ(files(2).oldest(), damaged);
@@ -560,8 +552,8 @@ TEST_F(Freeing, ManySmallReminders_HoldNoLargeJobs) {
 }
 
 TEST_F(Freeing, SmallJobsBehindALargeAckedOne_CountWithTheirOwnSizeAlsoWhenClosed) {
-  options.serve_http = true;     // only such a node reads the files of closed partitions
-  begin_carrying(1, 3'600'000);  // at that level, the jobs stay in the segment of the large one
+  options.serve_http = true;  // only such a node reads the files of closed partitions
+  begin_freeing(1, 3'600'000);
   padding = 6000;
   produce(1);
   ack_all();

@@ -40,8 +40,7 @@ class FullReplicas : public QueueTest {
         return std::shared_ptr<void>(whole, &whole->running);
       });
     }
-    wait_until(
-        [&] { return c.all_ready() && c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
+    wait_until([&] { return c.all_ready(); });
     metastore::TopicSpec spec = topic_spec("orders", 1);
     spec.ordering = ordering;
     parent = c.on(1, c.broker(1).create_topic(spec)).value();
@@ -302,7 +301,6 @@ TEST_F(FullReplicas, FollowersRestartToo_OwnerKeepsItsTailAndOneTakesItFromItsRe
 }
 
 TEST_F(FullReplicas, FollowersLackSpace_AcksFreeTheSegmentAndTheTailIsCommitted) {
-  options.release = {"0.14.0", kStragglersFeatureLevel - 1};  // whose segments are not small
   leave_a_tail({});
   EXPECT_EQ(c.machine(2).log().count(kTailWithdrawn), 1U);
   EXPECT_EQ(finish_all().size(), 20U);

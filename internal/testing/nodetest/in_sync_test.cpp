@@ -45,8 +45,6 @@ class ThreeReplicas : public ::testing::Test, public Cluster {
 
   void SetUp() override {
     ASSERT_TRUE(start_three(*this, with_small_segments()));
-    ASSERT_TRUE(sim.run_until(
-        [&] { return broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
     metastore::TopicSpec spec = topic_spec("orders", 1);
     spec.replication_factor = 3;
     topic = on(1, broker(1).create_topic(spec)).value();

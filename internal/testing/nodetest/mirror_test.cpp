@@ -28,9 +28,7 @@ class WalMirrors : public ::testing::Test, public Cluster {
       };
       boot_member(*this, i, options);
     }
-    ASSERT_TRUE(sim.run_until(
-        [&] { return all_ready() && broker(1).view()->feature_level >= kReplicationFeatureLevel; },
-        1min));
+    ASSERT_TRUE(sim.run_until([&] { return all_ready(); }, 1min));
     topic = create("orders", 2);
   }
   Topic create(std::string name, std::uint32_t min_in_sync) {

@@ -11,8 +11,6 @@ class RoutineMove : public testing::Test {
  protected:
   void SetUp() override {
     ASSERT_TRUE(start_three(c, with_small_segments()));
-    const auto raised = [&] { return c.broker(1).view()->feature_level >= kPlansFeatureLevel; };
-    ASSERT_TRUE(c.sim.run_until(raised, 1min));
     topic = c.on(1, c.broker(1).create_topic(topic_spec("t", 1))).value();
     sent = produce_some(c, topic, 0, 80);
     // The helpers work through node 1, so the tests disturb only the other two.

@@ -1,4 +1,6 @@
 // Buckets with versions, locks, rate limits and lifecycle rules, and old objects in them.
+#include "internal/storage/tiering/format/pulse.h"
+#include "internal/testing/nodetest/recorded_for_test.h"
 #include "internal/testing/nodetest/store_safety_for_test.h"
 
 namespace narad::node {
@@ -13,16 +15,6 @@ using ::testing::SizeIs;
 
 class OddBucket : public StoreSafety {
  protected:
-  NodeOptions node_options() override {
-    NodeOptions options = StoreSafety::node_options();
-    options.release.feature_level = level;
-    return options;
-  }
-  void configure(int node, Config& config) override {
-    StoreSafety::configure(node, config);
-    config.defaults = defaults;
-    config.tiering.ignored_rules = ignored_rules;
-  }
   void expect_no_refused_write() {
     for (const auto& [key, writes] : bucket.writes) EXPECT_EQ(writes.refused, 0u) << key;
   }
@@ -55,6 +47,7 @@ class OddBucket : public StoreSafety {
   }
   void expect_second_adoption_to_deliver_all() {
     lose_disks_and_adopt();
+    topic = broker(1).view()->topics.get("t")->topic;
     produce(160);
     const Offset uploaded = row().remote.end;
     ASSERT_GT(uploaded, Offset(80));
@@ -62,10 +55,6 @@ class OddBucket : public StoreSafety {
     sim.run_for(10s);
     EXPECT_THAT(consume_all(*this, 1, topic), SizeIs(uploaded.value()));
   }
-
-  std::uint64_t level = kSupportedFeatureLevel;
-  std::string defaults;
-  std::vector<std::string> ignored_rules;
 };
 
 TEST_F(OddBucket, NothingCanBeOverwritten_SegmentsLeaveAndPositionsAdvance) {
@@ -120,22 +109,13 @@ constexpr const char* kRuleToAnUnknownClass =
     "<Rule><ID>save</ID><Prefix></Prefix><Status>Enabled</Status><Transition><Days>30</Days>"
     "<StorageClass>OFFSITE</StorageClass></Transition></Rule>";
 
-TEST_F(OddBucket, RuleToAnUnknownClass_WarnsAndTieringGoesOn) {
+TEST_F(OddBucket, RuleToAnUnknownClass_SegmentsStayUntilItIsAcknowledged) {
   bucket.lifecycle = kRuleToAnUnknownClass;
-  restart_all();
-  upload_and_keep();
-  sim.run_for(2min);
-  expect_local_segments(1);
-  EXPECT_THAT(troubles(), Contains(HasSubstr("to the storage class \"OFFSITE\"")));
-}
-
-TEST_F(OddBucket, RuleToAnUnknownClassWithNewDefaults_SegmentsStayUntilItIsAcknowledged) {
-  bucket.lifecycle = kRuleToAnUnknownClass;
-  defaults = "0.15.0";
   restart_all();
   upload_and_keep();
   sim.run_for(2min);
   expect_local_segments(objects().size() + 1);
+  EXPECT_THAT(troubles(), Contains(HasSubstr("to the storage class \"OFFSITE\"")));
   ignored_rules = {"OFFSITE"};
   restart_all();
   sim.run_for(2min);
@@ -211,76 +191,81 @@ TEST_F(OddBucket, RuleIsNotAnnounced_SegmentsStayUntilAnOperatorIgnoresIt) {
   EXPECT_THAT(troubles(), IsEmpty());
 }
 
-// The cluster begins at the level that overwrites its writer object and its positions.
+// The bucket is from a cluster that overwrote its writer object and its positions. Node 2 had the
+// topic, whose messages were all acked.
 class BucketUpgrade : public OddBucket {
  protected:
-  void SetUp() override {
-    level = kMachineFaultsFeatureLevel - 1;
-    start_all();
-    ASSERT_TRUE(on(1, admin(1).raise_feature_level({level, broker(1).view()->versions.members})));
-    sim.run_for(10s);
+  void SetUp() override {}
+  void load(std::string_view name) {
+    const Recording recording(name);
+    recording.restore(*this);
+    bucket.objects = recording.objects();
+    ASSERT_THAT(keys_with("/pulses/"), IsEmpty());
+    ASSERT_THAT(keys_with("position"), ElementsAre(EndsWith("/position.json")));
+    writer = keys_with("/writer").at(0);
   }
   void upgrade() {
-    level = kSupportedFeatureLevel;
-    for (int node = 1; node <= 4; ++node) {
-      EXPECT_THAT(keys_with("/pulses/"), IsEmpty());
-      restart(node);
-      sim.run_for(10s);
-    }
+    start_all();
+    topic = broker(1).view()->topics.get("t")->topic;
     sim.run_for(1min);
-    ASSERT_EQ(broker(1).view()->feature_level, level);
   }
+  tiering::Pulse writer_pulse() { return tiering::decode_pulse(bucket.objects.at(writer)).value(); }
+
+  std::string writer;  // the key of that object
 };
 
-TEST_F(BucketUpgrade, WriterObjectTakesNoMoreVersions_TheUpgradeEndsTheFault) {
-  create_tiered({"n2", "n3", "n4"});
+TEST_F(BucketUpgrade, WriterObjectTakesNoMoreVersions_ThatIsNoFault) {
+  load("bucket-consumed");
   bucket.versions_max = 5;
-  sim.run_for(5s);
-  ASSERT_GT(bucket.writes[keys_with("/writer").at(0)].refused, 0u);
+  bucket.writes[writer].versions = 5;
   upgrade();
+  ASSERT_GT(bucket.writes[writer].refused, 0u);
   EXPECT_THAT(troubles(), IsEmpty());
   ASSERT_TRUE(on(1, broker(1).delete_topic("t")));
   sim.run_for(10s);
   EXPECT_THAT(objects(), IsEmpty());
 }
 
-TEST_F(BucketUpgrade, CopyFromBeforeTheUpgrade_NeitherDeletes) {
-  create_tiered({"n2"});
-  bucket.faults.full = true;  // so that the backup knows the last pulse in the writer object
-  const Backup backup = back_up();
+TEST_F(BucketUpgrade, CopyFromBeforeTheUpgrade_FindsTheWriterObjectClosedAndStopsDeletions) {
+  load("bucket-consumed");
+  ASSERT_FALSE(tiering::is_closing(writer_pulse()));
   upgrade();
-  bucket.faults.full = false;
-  sim.run_for(30s);
   ASSERT_THAT(troubles(), IsEmpty());
-  level = kMachineFaultsFeatureLevel - 1;
-  start_copy(backup);
+  ASSERT_TRUE(tiering::is_closing(writer_pulse()));
+  // Such a copy answers a pulse of another writer with the next serial.
+  bucket.objects[writer] = tiering::encode_pulse({writer_pulse().serial + 1, 7});
   const std::vector<std::string> before = objects();
-  Running& first = copy.front()->component<Running>();
-  EXPECT_TRUE(answer_of(sim, first, first.node.broker().delete_topic("t")));
   EXPECT_TRUE(on(1, broker(1).delete_topic("t")));
   sim.run_for(1min);
   EXPECT_EQ(objects(), before);
-  stop_copy();
   ASSERT_TRUE(on(1, store().claim()));
   sim.run_for(10s);
   EXPECT_THAT(objects(), IsEmpty());
 }
 
+TEST_F(BucketUpgrade, PlainPosition_GivesWayToTheNextOne) {
+  load("bucket-consumed");
+  upgrade();
+  produce(80);
+  EXPECT_EQ(consume_all(*this, 1, topic), sent);
+  sim.run_for(2min);
+  EXPECT_THAT(keys_with("position"), ElementsAre(HasSubstr("/acked-")));
+}
+
 TEST_F(BucketUpgrade, PlainPosition_IsAdoptedWithANote) {
-  create_tiered({"n2"});
-  consume_all(*this, 1, topic);
-  sim.run_for(10s);
-  ASSERT_THAT(keys_with("position"), ElementsAre(EndsWith("/position.json")));
-  level = kSupportedFeatureLevel;
+  load("bucket-consumed");
+  for (const auto& each : machines) each->disk().wipe();
+  start_all();
   EXPECT_THAT(lose_disks_and_adopt().notes, ElementsAre(HasSubstr("cannot be verified")));
   sim.run_for(10s);
+  topic = broker(1).view()->topics.get("t")->topic;
   EXPECT_THAT(consume_all(*this, 1, topic), IsEmpty());
   EXPECT_THAT(troubles(), IsEmpty());
 }
 
 TEST_F(BucketUpgrade, PlainPositionOfAnEarlierCluster_SkipsNoNewMessage) {
-  consume_and_expire();
-  level = kSupportedFeatureLevel;
+  load("bucket-expired");
+  start_all();
   expect_second_adoption_to_deliver_all();
 }
 

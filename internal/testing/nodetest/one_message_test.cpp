@@ -243,13 +243,6 @@ TEST_F(LateCopy, AnotherCopyIsNamedByItsOffset_ItStays) {
   EXPECT_EQ(remembered(), 0u) << "every WAL has answered";
 }
 
-TEST_F(LateCopy, BelowTheFeatureLevel_TheDeletionSucceedsWithoutAnEntry) {
-  options.release = {"0.13.0", kMachineFaultsFeatureLevel - 1};
-  strand(1);
-  EXPECT_TRUE(remove({id}));
-  EXPECT_EQ(remembered(), 0u);
-}
-
 TEST_F(OneMessage, NewDueTimes_SurviveACrashAMoveAndAFailover) {
   begin(3);
   const MessagePtr sooner = accept(parent, 1, delayed_by(std::chrono::days(300)));

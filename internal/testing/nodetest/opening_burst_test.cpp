@@ -2,7 +2,6 @@
 // disks.
 #include <gtest/gtest.h>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 #include "pkg/base/text.h"
 
@@ -16,8 +15,6 @@ void expect_smooth_burst(Nanos sync_latency, std::size_t threads, int topic_coun
   constexpr std::uint32_t kPartitions = 108;
   Cluster c(41);
   ASSERT_TRUE(start_three(c));
-  ASSERT_TRUE(c.sim.run_until(
-      [&] { return c.broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
   std::vector<Topic> topics;
   for (int n = 0; n < topic_count; ++n) {
     metastore::TopicSpec spec = topic_spec(cat("t", n), kPartitions);

@@ -48,7 +48,6 @@ class OrderedTest : public QueueTest {
   // Makes `parent` a topic with these settings.
   void begin_with(int nodes, Ordering ordering, std::int64_t retention_ms = 0) {
     begin(nodes);
-    wait_until([&] { return c.broker(1).view()->feature_level >= kOrderingFeatureLevel; });
     parent = create("payments", ordering, retention_ms);
     if (nodes > 1) place(parent, 2);
   }

@@ -20,7 +20,6 @@ class PlannedWork : public QueueTest {
       return std::make_unique<ScriptedTarget>(inner, script);
     };
     begin(3);
-    wait_until([&] { return c.broker(1).view()->feature_level == kSupportedFeatureLevel; });
     set(parent, &metastore::TopicPatch::visibility_timeout_ms, 600'000);
   }
   static Task<void> stop_node(Node* node, std::shared_ptr<bool> stopped) {

@@ -10,10 +10,7 @@ namespace narad::node {
 
 class QueueTest : public FanoutTest {
  protected:
-  void begin(int nodes, std::uint32_t partitions = 1) {
-    start(nodes, partitions);
-    wait_until([&] { return c.broker(1).view()->feature_level >= kQueueFeatureLevel; });
-  }
+  void begin(int nodes, std::uint32_t partitions = 1) { start(nodes, partitions); }
   messages::Queues& queues(int node = 1) { return c.running(node).node.queues(); }
   metastore::TopicRowPtr row_of(const Topic& topic, int node = 1) {
     return c.broker(node).view()->topics.get(topic.name);

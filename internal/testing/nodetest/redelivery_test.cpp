@@ -9,8 +9,6 @@ using Counts = std::vector<std::pair<std::uint64_t, std::uint32_t>>;  // offset 
 
 struct Redelivery : testing::Test {
   void create(std::int64_t backoff_ms = 0) {
-    ASSERT_TRUE(c.sim.run_until(
-        [&] { return c.broker(1).view()->feature_level >= kClientsFeatureLevel; }, 5min));
     metastore::TopicSpec spec = topic_spec("t", 1);
     if (backoff_ms != 0) spec.retries.redelivery_backoff_ms = backoff_ms;
     topic = c.on(1, c.broker(1).create_topic(std::move(spec))).value();

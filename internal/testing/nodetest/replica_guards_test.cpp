@@ -3,7 +3,6 @@
 
 #include "internal/cluster/metastore/move_requests.h"
 #include "internal/operations/admin/reset.h"
-#include "internal/placement/plans/check.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 
@@ -21,8 +20,6 @@ class GuardedReplicas : public testing::Test, public Cluster {
 
   void SetUp() override {
     ASSERT_TRUE(start_three(*this));
-    ASSERT_TRUE(sim.run_until(
-        [&] { return broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
     metastore::TopicSpec spec = topic_spec("t", 1);
     spec.replication_factor = 3;
     topic = on(1, broker(1).create_topic(spec)).value();
@@ -60,16 +57,6 @@ TEST_F(GuardedReplicas, Follower_IsNeitherSweptNorListedAsAnUnservedCopy) {
                                                running(follower).node.partitions().data(),
                                                broker(follower).view()));
   EXPECT_TRUE(copies.value().copies.empty());
-}
-
-TEST_F(GuardedReplicas, BelowTheirFeatureLevel_MovesAndPlansAreRefused) {
-  metastore::State state = *broker(1).view();
-  state.feature_level = kReplicationFeatureLevel;
-  const std::string to = cat("n", follower);
-  EXPECT_EQ(metastore::decide_start(state, {id, to, ""}).refusal.rule, "upgrade_needed");
-  const plans::CheckedPlan plan = plans::check_plan(state, {{{id, to}}});
-  ASSERT_EQ(plan.check.problems.size(), 1u);
-  EXPECT_EQ(plan.check.problems[0].rule, "upgrade_needed");
 }
 
 TEST_F(GuardedReplicas, FollowersFilesVanish_ItGetsThemAgain) {

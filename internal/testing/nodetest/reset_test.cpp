@@ -23,7 +23,6 @@ class Reset : public testing::Test {
   }
   void begin_on_n2() {
     ASSERT_TRUE(start_three(c));
-    ASSERT_TRUE(c.sim.run_until([&] { return c.broker(1).view()->feature_level >= 3; }, 1min));
     create_topic(2);
   }
   void create_topic(int owner = 1) {

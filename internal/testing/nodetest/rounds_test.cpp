@@ -1,7 +1,6 @@
 // Three nodes each receive a steady load for many replicated partitions.
 #include <gtest/gtest.h>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/storage/partitions/partitions.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 #include "pkg/base/text.h"
@@ -23,8 +22,6 @@ class ManyBusyPartitions : public ::testing::Test, public Cluster {
     if (busy_loop) options.dispatch.plan.idle_turn = -5ms;
     options.dispatch.plan.round_partitions_min = 1;
     ASSERT_TRUE(start_three(*this, options));
-    ASSERT_TRUE(sim.run_until(
-        [&] { return broker(1).view()->feature_level >= kReplicationFeatureLevel; }, 1min));
     metastore::TopicSpec spec = topic_spec("t", kPartitions);
     spec.replication_factor = 3;
     topic = on(1, broker(1).create_topic(spec)).value();

@@ -244,5 +244,19 @@ TEST_F(RunningJob, JournalLosesEntries_TheScrubRepairsIt) {
   EXPECT_EQ(stored_on(2) + stored_on(3), 4u);
 }
 
+// Version 1 of the journal has the lease of "a1". "a2" has the same key, and "b1" has another.
+TEST_F(QueueTest, OrderedLeaseOfAnEarlierRelease_HoldsItsKeyUntilItIsAcked) {
+  const ReceiptHandle handle{PartitionId(0), Offset(0),
+                             start_recorded("ordered-lease").note("nonce0")};
+  const std::vector<api::LeasedMessage> others = take(parent);
+  ASSERT_EQ(others.size(), 1U);
+  EXPECT_EQ(others[0].record.payload, "b1");
+  restart(1, false);
+  EXPECT_TRUE(take(parent).empty());
+  EXPECT_TRUE(
+      c.on(1, c.broker(1).settle(parent.name, parent.incarnation, handle, SettleMode::ack)));
+  EXPECT_EQ(take(parent).at(0).record.payload, "a2");
+}
+
 }  // namespace
 }  // namespace narad::node

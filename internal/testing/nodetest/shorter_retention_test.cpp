@@ -52,24 +52,6 @@ TEST_F(ShorterRetention, OwnerThatDoesNotAnswer_IsNamedWithinSeconds) {
   EXPECT_LT(c.machine(1).clock().mono() - start, 4s);
 }
 
-TEST_F(ShorterRetention, OlderOwner_IsNamedWithItsBacklog) {
-  options.release = {"0.13.0", kFreeingFeatureLevel - 1};
-  ASSERT_TRUE(start_three(c, options));
-  c.sim.run_for(20s);
-  const metastore::RaiseFeatureLevel raise{kFreeingFeatureLevel - 1,
-                                           c.broker(1).view()->versions.members};
-  ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(raise)));
-  parent = c.on(1, c.broker(1).create_topic(topic_spec("orders", 1))).value();
-  place(parent, 2);
-  accept(parent, 1);
-  ASSERT_TRUE(settle(parent, take(parent).at(0), SettleMode::ack));
-  EXPECT_THAT(expiring().uncounted, ::testing::IsEmpty());
-  accept(parent, 3);
-  c.sim.run_for(1s);
-  EXPECT_EQ(expiring().uncounted.at(0).second,
-            "node n2 runs an older release, and has 3 unsettled messages there");
-}
-
 using ShorterTieredRetention = Tiering;
 
 TEST_F(ShorterTieredRetention, Count_IncludesTheObjectsThatThenExpire) {

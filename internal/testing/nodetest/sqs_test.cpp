@@ -60,10 +60,7 @@ class SqsCluster : public Cluster {
   }
 
   void await_nodes() {
-    const auto ready = [&] {
-      return all_ready() && broker(1).view()->feature_level >= kSqsFeatureLevel &&
-             broker(1).view()->users.contains("admin");
-    };
+    const auto ready = [&] { return all_ready() && broker(1).view()->users.contains("admin"); };
     EXPECT_TRUE(sim.run_until(ready, 2min));
     sim.run_for(2s);
   }

@@ -438,14 +438,8 @@ class TieredStraggler : public StoreSafety {
     kill(2);
     sim.run_for(1min);
   }
-  NodeOptions node_options() override {
-    NodeOptions options = StoreSafety::node_options();
-    options.release.feature_level = feature_level;
-    return options;
-  }
 
   std::string straggler;
-  std::uint64_t feature_level = kSupportedFeatureLevel;  // of the nodes that start next
 };
 
 TEST_F(TieredStraggler, EveryDiskIsLost_AnAdoptionDeliversIt) {
@@ -460,19 +454,6 @@ TEST_F(TieredStraggler, EveryDiskIsLost_AnAdoptionDeliversIt) {
   EXPECT_THAT(consume_all(*this, 1, topic), Contains(straggler));
 }
 
-TEST_F(TieredStraggler, AdoptedAtAnEarlierFeatureLevel_ItIsDelivered) {
-  begin();
-  ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
-  upload_more();
-  feature_level = kStragglersFeatureLevel - 1;
-  restore(Backup(4));
-  sim.run_for(10s);
-  ASSERT_EQ(broker(1).view()->feature_level, feature_level);
-  ASSERT_EQ(adopt(false).value().topic.value().outcome, "adopted");
-  sim.run_for(10s);
-  EXPECT_THAT(consume_all(*this, 1, topic), Contains(straggler));
-}
-
 TEST_F(TieredStraggler, ObjectWithItsStandInIsGivenUp_ThatLossIsAnnounced) {
   begin();
   ASSERT_NO_FATAL_FAILURE(finish_all_but_the_first());
@@ -482,8 +463,6 @@ TEST_F(TieredStraggler, ObjectWithItsStandInIsGivenUp_ThatLossIsAnnounced) {
   ASSERT_TRUE(on(1, broker(1).alter_topic("t", patch)));
   for (const std::string& key : objects()) bucket.objects.erase(key);
   EXPECT_THAT(on(1, store().give_up(id, {}, true)).value(), SizeIs(1));
-  EXPECT_EQ(operations::tiered_stragglers_below(*broker(1).view(), row().remote),
-            row().remote.start);
 }
 
 TEST_F(TieredStraggler, BackupIsOlderThanItsStandIn_TheProofOfFreeingDoesNotSettleIt) {

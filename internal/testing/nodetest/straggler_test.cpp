@@ -230,16 +230,12 @@ TEST_F(Stragglers, ShorterRetention_CountsThemAsExpiring) {
 }
 
 TEST_F(Stragglers, CarriedByAnEarlierRelease_KeepTheRetentionOfTheirCarry) {
-  begin_carrying(3);
-  set(parent, &metastore::TopicPatch::retention_ms, 3'600'000);
-  const MessageId id = accept(parent, 1, delayed_by(50min))->id;
-  c.sim.run_for(30min);
-  leave_behind();
-  const Nanos carried_by = c.sim.now();
+  // The retention is an hour. The reminder was carried when it was half an hour old.
+  const Nanos carried_by =
+      std::chrono::milliseconds(begin_recorded("carried-late").note("elapsed_ms"));
+  const MessageId id = peek(parent).messages.at(0).second.record.id;
   const std::vector<std::uint64_t> carried_to = offsets();
   ASSERT_THAT(carried_to, ElementsAre(::testing::Gt(0U)));
-  upgrade();
-  wait_until([&] { return c.broker(1).view()->feature_level >= kStragglersFeatureLevel; });
   leave_behind();
   c.sim.run_for(carried_by + 55min - c.sim.now());
   EXPECT_EQ(offsets(), carried_to);
@@ -325,7 +321,6 @@ TEST_F(Stragglers, TooManyToCopyAgain_TheDoctorNamesTheOffsetOfTheFirst) {
 TEST_F(Stragglers, SmallDisk_HasSmallSegments) {
   c.machine(1).disk().faults.capacity_bytes = 16 << 20;
   begin(1);
-  wait_until([&] { return c.broker(1).view()->feature_level >= kStragglersFeatureLevel; });
   padding = 30'000;
   for (int i = 0; i < 20; ++i) produce(1);
   const seglog::LogViewPtr view = owned()->log->view();
@@ -495,6 +490,41 @@ TEST_F(Stragglers, ProducersHaveFilledTheDisk_ALargeBatchStillReachesTheChild) {
   ASSERT_TRUE(c.on(1, c.broker(1).attach_child(child.name, child.incarnation, from_earliest)));
   c.sim.run_for(30s);
   EXPECT_GT(progress(child).backlog, 0U);
+}
+
+class StandInsWithoutRoom : public Stragglers {
+ protected:
+  // Puts 300 KB of reminders before 2 MB of acked jobs, and leaves those nodes 200 KB.
+  void fill_disks(const std::vector<int>& nodes) {
+    begin_freeing(3, 3'600'000);
+    replicate();
+    MessageAttributes attributes = delayed_by(24h);
+    attributes.headers = {{"large", std::string(30'000, 'x')}};
+    accept(parent, 10, attributes);
+    c.sim.run_for(1s);
+    padding = 100'000;
+    for (int i = 0; i < 4; ++i) produce(5);
+    ack_all();
+    c.sim.run_for(1min);
+    for (const int node : nodes) {
+      sim::SimFs& disk = c.machine(node).disk();
+      disk.faults.capacity_bytes = disk.used_bytes() + 200'000;
+    }
+    c.sim.run_for(1min);
+  }
+};
+
+TEST_F(StandInsWithoutRoom, OnBothFollowers_AreNotWritten) {
+  fill_disks({1, 3});
+  EXPECT_EQ(owned()->log->log_end(), Offset(30));
+  EXPECT_TRUE(owned()->log->accepts_commits());
+}
+
+TEST_F(StandInsWithoutRoom, OnOneFollower_AreWrittenWithoutItAndFreeItsDisk) {
+  fill_disks({3});
+  EXPECT_GT(files(2).oldest(), Offset(10));
+  EXPECT_LT(segments_in(c.machine(3), "/orders/").size(), 4U);
+  EXPECT_EQ(row(parent).in_sync.size(), 3U);
 }
 
 }  // namespace

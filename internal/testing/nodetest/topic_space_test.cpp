@@ -14,7 +14,6 @@ class TopicSpace : public QueueTest {
     options.serve_http = true;
     configure = [](Config& config) { config.security.enabled = false; };
     begin(nodes);
-    wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
   }
   messages::Backlogs& backlogs() { return c.running(1).node.backlogs(); }
   bool is_full(const Topic& topic) {

@@ -27,7 +27,6 @@ class TrueCounts : public QueueTest {
       config.replication.return_after = 5s;
     };
     begin(nodes);
-    wait_until([&] { return c.broker(1).view()->feature_level >= kTrueCountsFeatureLevel; });
   }
   messages::TopicBacklog backlog(const Topic& topic) {
     return c.on(1, c.running(1).node.backlogs().summarize({row_of(topic)})).topics.at(0);

@@ -16,7 +16,6 @@ class StagedVerdicts : public QueueTest {
     options.log.segment_bytes = 8 << 10;
     padding = 500;
     begin(3);
-    wait_until([&] { return c.broker(1).view()->feature_level >= kFreeingFeatureLevel; });
     set(parent, &metastore::TopicPatch::keep_acked, kKeepAckedNone);
     add_jobs();
     ASSERT_TRUE(c.on(1, c.admin(1).start_move({id, "n3", {}, 8 << 10})));

@@ -168,12 +168,6 @@ TEST_F(WrongClock, OwnerStartsAYearAheadWhileAMemberIsDown_ReleasesNoDelayedMess
   EXPECT_THAT(take(parent), SizeIs(1));
 }
 
-TEST_F(WrongClock, OwnerStartsAYearAheadDuringAnUpgrade_ReleasesNoDelayedMessage) {
-  options.release = {"0.13.0", kMachineFaultsFeatureLevel - 1};
-  start_owner_ahead_beside_a_dead_member();
-  EXPECT_THAT(take(parent), IsEmpty());
-}
-
 TEST_F(WrongClock, OneOfTwoClocksStoodStillWhileTheClusterWasOff_ExpiresNothing) {
   begin(3);
   keep_for(5min);
@@ -234,17 +228,9 @@ TEST_F(WrongClock, EarlierReleaseStoredAWaitOfAYear_TheMessageIsDelivered) {
 }
 
 TEST_F(WrongClock, EarlierLevelDatedThePartitionInTheFuture_ItRecoversAfterTheUpgrade) {
-  options.release = {"0.13.0", kMachineFaultsFeatureLevel - 1};
-  begin(1);
-  const Topic child = create_child("later", 60'000);
-  produce_in_the_future();
-  produce(1);
-  ASSERT_EQ(records(parent).at(0).commit_time, records(parent).at(1).commit_time);
-  c.sim.run_for(30s);
-  c.machine(1).kill(sim::Machine::Kill::process_exit);
-  Config config = lone_config();
-  config.cluster.node_id = "n1";
-  ASSERT_TRUE(start_alone(c, config));
+  // The parent's first record is dated a year ahead, and the second has the same time.
+  start_recorded("dated-in-the-future");
+  const Topic child = c.broker(1).view()->topics.get("later")->topic;
   c.sim.run_for(20s);
   produce(1);
   EXPECT_LE(records(parent).at(2).commit_time, c.machine(1).clock().wall_millis());
