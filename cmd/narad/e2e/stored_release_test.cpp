@@ -6,6 +6,8 @@
 #include <filesystem>
 
 #include "cmd/narad/e2e/cluster.h"
+#include "cmd/narad/e2e/stores_for_test.h"
+#include "internal/core/model/feature_level.h"
 #include "pkg/base/text.h"
 
 namespace narad::e2e {
@@ -19,12 +21,7 @@ std::string text_of(const json::value& value) { return std::string(value.as_stri
 class StoredRelease : public ::testing::TestWithParam<std::string> {
  protected:
   void SetUp() override {
-    // With today's file times (-m), so that retention takes nothing however old the archive is.
-    const Ran unpacked =
-        run({"tar", "-xmJf",
-             std::filesystem::absolute(cat("testdata/compat/store-", GetParam(), ".tar.xz")),
-             "--no-same-owner", "-C", dir_.path()});
-    ASSERT_EQ(unpacked.exit.code, 0) << unpacked.err;
+    ASSERT_NO_FATAL_FAILURE(unpack_store(GetParam(), dir_));
     expected_ = json::parse(read_text(dir_ / "expected.json"));
     const std::vector<std::uint16_t> ports = free_ports(7);
     sqs_port_ = ports[6];
@@ -40,6 +37,8 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
                      {"NARAD_CLUSTER_PEERS", peers},
                      {"NARAD_CLUSTER_SECRET", Cluster::kSecret},
                      {"NARAD_SECURITY_ENABLED", "true"}};
+      if (std::filesystem::exists(dir_ / "narad.json"))
+        options.args = {"--config", dir_ / "narad.json"};
       if (expected_.as_object().contains("tiered"))
         options.env["NARAD_TIERING_STORE"] = dir_ / "store";
       if (const json::value* sqs = expected_.as_object().if_contains("sqs")) {
@@ -98,7 +97,7 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
           "/v1/topics/orders/consume?max=100&partition=" + std::string(partition);
       std::set<std::size_t> delivered;
       for (Answer got; (got = admin("GET", target)).status == 200;) {
-        const json::value messages = json::parse(got.body);
+        const json::value messages = json::parse(got.body).at("messages");
         for (const json::value& m : messages.as_array()) {
           delivered.insert(m.at("offset").to_number<std::size_t>());
         }
@@ -245,11 +244,12 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
     const json::value* ordered = expected_.as_object().if_contains("ordered");
     if (ordered == nullptr) return;
     const std::string consume = "/v1/topics/payments/consume?max=10";
-    EXPECT_EQ(get(consume).at(0).at("deduplication_id"), ordered->at("ready"));
+    EXPECT_EQ(get(consume).at("messages").at(0).at("deduplication_id"), ordered->at("ready"));
     EXPECT_EQ(admin("GET", consume).status, 204);
     const std::string handle = url_encode(text_of(ordered->at("receipt_handle")));
     ASSERT_EQ(admin("POST", "/v1/topics/payments/ack?receipt_handle=" + handle).status, 204);
-    EXPECT_EQ(get(consume).at(0).at("deduplication_id"), ordered->at("behind_the_lease"));
+    EXPECT_EQ(get(consume).at("messages").at(0).at("deduplication_id"),
+              ordered->at("behind_the_lease"));
   }
 
   // The stored key still signs, and each stored request has the same response.
@@ -268,6 +268,21 @@ class StoredRelease : public ::testing::TestWithParam<std::string> {
         messages->at(0).as_object().erase("ReceiptHandle");
       EXPECT_EQ(response, call.at("response"));
     }
+  }
+
+  // A lenient schema keeps its rules, and may be sent again although a new one would be refused.
+  // Generated keys are no tenants.
+  void expect_data_of_the_earlier_api() {
+    const json::value* schemas = expected_.as_object().if_contains("lenient");
+    if (schemas == nullptr) return;
+    for (const auto& [name, schema] : schemas->as_object()) {
+      const Answer again = admin("PATCH", cat("/v1/topics/", std::string(name)),
+                                 json::serialize(json::object{{"schema", schema}}));
+      EXPECT_EQ(again.status, 200) << again.body.substr(0, 200);
+    }
+    EXPECT_EQ(admin("POST", "/v1/topics/lenient/produce", R"({"to":"no address"})").status, 202);
+    EXPECT_EQ(admin("POST", "/v1/topics/lenient-false/produce", "1").status, 400);
+    EXPECT_EQ(get("/v1/topics/keyless/keys").at("total_keys"), 1);
   }
 
   // The topic was converted from one copy, and its new replica is partly filled.
@@ -321,9 +336,10 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   expect_sqs();
   ASSERT_NO_FATAL_FAILURE(finish_paused_move());
 
-  // Also after the feature level has risen, and through the files that this release has written.
-  ASSERT_TRUE(soon([&] { return get("/v1/cluster/features").at("feature_level").as_int64() > 6; },
-                   60s, 100ms));
+  // Also at the newest feature level, and through the files that this release has written.
+  ASSERT_TRUE(soon(
+      [&] { return get("/v1/cluster/features").at("feature_level") == kSupportedFeatureLevel; },
+      60s, 100ms));
   for (const auto& node : nodes_) node->kill9();
   ASSERT_NO_FATAL_FAILURE(start());
   ASSERT_NO_FATAL_FAILURE(expect_every_record());
@@ -331,6 +347,7 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   expect_children();
   expect_retries();
   expect_stragglers();
+  expect_data_of_the_earlier_api();
 
   const json::value& user = expected_.at("user");
   const std::string login = cat(text_of(user.at(0)), ":", text_of(user.at(1)));
@@ -339,18 +356,60 @@ TEST_P(StoredRelease, Opens_WithEverythingInIt) {
   EXPECT_EQ(as(login, "POST", "/v1/topics/Blobs.raw/produce", "x").status, 403);
 }
 
-std::string archive_name(const ::testing::TestParamInfo<std::string>& info) { return info.param; }
-
 // The levels of the releases, and the present one.
 INSTANTIATE_TEST_SUITE_P(All, StoredRelease,
                          ::testing::Values("bccbb52", "level5", "level11", "level12", "level13",
-                                           "level14"),
-                         archive_name);
-// Those between the releases run in `./dev ci-extra`.
+                                           "15492584", "level15"),
+                         store_name);
+// The others run in `./dev ci-extra`.
 INSTANTIATE_TEST_SUITE_P(Intermediate, StoredRelease,
                          ::testing::Values("level2", "level3", "level4", "level6", "level7",
-                                           "level8", "level9", "level10"),
-                         archive_name);
+                                           "level8", "level9", "level10", "level14"),
+                         store_name);
+
+TEST(StoredFiles, BackupWithNamesAndSchemasThatAreNoLongerAccepted_IsRestoredWhole) {
+  const TempDir dir;
+  ASSERT_NO_FATAL_FAILURE(unpack_store("15492584", dir));
+  BrokerOptions options;
+  options.env = {{"NARAD_TIERING_STORE", dir / "new-store"},
+                 {"NARAD_SECURITY_ENABLED", "true"},
+                 {"NARAD_ADMIN_PASSWORD", "stored-password"}};
+  Broker node(dir / "new", options);
+  ASSERT_TRUE(node.start()) << node.why();
+  ChildOptions login;
+  login.env = {{"NARAD_ADDR", cat("http://127.0.0.1:", node.port())},
+               {"NARAD_USER", "admin"},
+               {"NARAD_PASS", "stored-password"}};
+  const Ran restored = run({narad_binary(), "cluster", "restore", dir / "backup.ndjson", "--yes",
+                            "--replication-factor", "1"},
+                           login);
+  ASSERT_EQ(restored.exit.code, 0) << restored.err;
+  const json::value records = json::parse(read_text(dir / "expected.json")).at("records");
+  const Http::Headers admin{
+      {"Authorization", "Basic " + to_base64(as_bytes(std::string("admin:stored-password")))}};
+  for (const std::string& topic : std::vector<std::string>{"Orders", "lenient", "lenient-big",
+                                                           "long-" + std::string(250, 'n')}) {
+    const std::string target = cat("/v1/topics/", topic, "/consume?encoding=base64&wait=20s");
+    const Answer got = node.client().request("GET", target, "", admin).value_or(Answer{});
+    ASSERT_EQ(got.status, 200) << topic << ": " << got.body;
+    EXPECT_EQ(json::parse(got.body).at("payload"), records.at(topic).at("0").at(0).at("payload"));
+  }
+}
+
+TEST(StoredFiles, DescriptionOfACluster_StillGivesBundlesThatCanBeRolledBack) {
+  const TempDir dir;
+  ASSERT_NO_FATAL_FAILURE(unpack_store("15492584", dir));
+  std::vector<std::string> init{narad_binary(), "cluster", "init", "--out", dir / "prod"};
+  std::vector<std::string> renew = init;
+  renew.emplace_back("--renew");
+  for (const int i : {1, 2, 3}) init.insert(init.end(), {"--node", cat("n", i, "=127.0.0.", i)});
+  ASSERT_EQ(run(init).exit.code, 0);
+  write_text(dir / "prod/cluster.json", read_text(dir / "cluster.json"));
+  const Ran renewed = run(renew);
+  ASSERT_EQ(renewed.exit.code, 0) << renewed.err;
+  EXPECT_THAT(read_text(dir / "prod/current/n1/narad.json"),
+              ::testing::HasSubstr(R"("defaults": "0.15.0")"));
+}
 
 }  // namespace
 }  // namespace narad::e2e

@@ -1,10 +1,11 @@
-// Rolling upgrades from the binary that NARAD_OLD_BINARY names. `./dev long upgrade` builds each
-// release and runs these.
+// Upgrades from the binary that NARAD_OLD_BINARY names. `./dev long upgrade` builds each release,
+// and runs RollingUpgrade for the previous one and StoppedUpgrade for the older ones.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <boost/json.hpp>
 #include <cstdlib>
+#include <thread>
 
 #include "cmd/narad/e2e/consumers_for_test.h"
 #include "cmd/narad/e2e/moves_for_test.h"
@@ -18,6 +19,7 @@ namespace {
 namespace json = boost::json;
 using namespace std::chrono_literals;
 using ::testing::HasSubstr;
+using ::testing::IsEmpty;
 
 std::string old_binary() {
   const char* path = std::getenv("NARAD_OLD_BINARY");
@@ -31,6 +33,9 @@ class Upgrade : public ::testing::Test {
     o.binary = old_binary();
     o.env["NARAD_TIMING_DEAD_AFTER"] = "8s";
     o.env["NARAD_TIMING_HEARTBEAT"] = "1s";
+    // A node needs it for the way back. Older releases ignore the variable, or refuse the value.
+    if (run({o.binary, "version"}).out.starts_with("narad 0.15."))
+      o.env["NARAD_DEFAULTS"] = "0.15.0";
     return o;
   }
   void SetUp() override {
@@ -38,7 +43,6 @@ class Upgrade : public ::testing::Test {
     ASSERT_TRUE(cluster.start()) << cluster.why();
     ASSERT_NO_FATAL_FAILURE(cluster.create_topic("orders", 6));
     ASSERT_TRUE(soon([&] { return has_newest_level_or_none(); }, 60s, 100ms));
-    old_level = std::max<std::int64_t>(level(), 1);
   }
   void restart(std::size_t i, const std::string& binary) {
     Broker& node = cluster.node(i);
@@ -59,7 +63,6 @@ class Upgrade : public ::testing::Test {
     return features.at("feature_level") == features.at("supported_feature_level");
   }
   bool is_upgraded() { return std::cmp_equal(level(), kSupportedFeatureLevel); }
-  bool adds_a_level() const { return std::cmp_less(old_level, kSupportedFeatureLevel); }
   // Moves a partition from one node to another, and waits until the old copy is deleted.
   void move(std::size_t from, std::size_t to) {
     SCOPED_TRACE(cat("from n", from, " to n", to));
@@ -93,10 +96,36 @@ class Upgrade : public ::testing::Test {
   }
 
   Cluster cluster{options()};
-  std::int64_t old_level = 0;
 };
 
-TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesAndThenThreeCopies_LosesNothing) {
+using RollingUpgrade = Upgrade;
+
+class StoppedUpgrade : public Upgrade {
+ protected:
+  // Produces through every running node.
+  void produce(int count) {
+    for (int i = 0; i < count; ++i) {
+      const std::string payload = cat("m", sent.size());
+      const auto answer =
+          cluster.node(sent.size() % 3).client().post("/v1/topics/orders/produce", payload);
+      ASSERT_TRUE(answer && answer->status == 202);
+      sent.insert(payload);
+    }
+  }
+  void launch(std::size_t i, const std::string& binary) {
+    cluster.node(i).set_binary(binary);
+    cluster.node(i).launch();
+  }
+  bool waits_for(std::size_t i, const std::string& text) {
+    return soon(
+        [&] { return waiting_for(cluster.node(i).port()).find(text) != std::string::npos; });
+  }
+  void expect_everything() { EXPECT_THAT(consume_all(cluster, "orders", sent, 120s), IsEmpty()); }
+
+  std::set<std::string> sent;
+};
+
+TEST_F(RollingUpgrade, NodeByNodeUnderLoadWithMovesAndThenThreeCopies_LosesNothing) {
   Producers load(cluster, "orders");
   load.hold_to(600);
   Consumers consumers(cluster, "orders");
@@ -105,27 +134,23 @@ TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesAndThenThreeCopies_LosesNothing) {
     ASSERT_NO_FATAL_FAILURE(restart(i, narad_binary()));
     ASSERT_NO_FATAL_FAILURE(move(2, i));
     ASSERT_NO_FATAL_FAILURE(move(i, 2));
-    EXPECT_EQ(level(), old_level);
+    EXPECT_EQ(level(), kOldestServedLevel);
   }
-  if (adds_a_level()) {
-    const auto refused = cluster.node(0).client().post("/v1/cluster/features/raise");
-    EXPECT_EQ(refused->status, 409);
-    EXPECT_THAT(refused->body, HasSubstr("n2 (version 0."));
+  const auto refused = cluster.node(0).client().post("/v1/cluster/features/raise");
+  EXPECT_EQ(refused->status, 409);
+  EXPECT_THAT(refused->body, HasSubstr("n2 (version 0."));
+  // Until the level rises, the cluster can go back to the old release.
+  for (const std::string& binary : {old_binary(), narad_binary()}) {
+    for (std::size_t i = 0; i < 2; ++i) {
+      ASSERT_NO_FATAL_FAILURE(restart(i, binary));
+      ASSERT_TRUE(accepted_more(load, 1000));
+    }
   }
-  // Until the level rises, a node can go back to the old release.
-  ASSERT_NO_FATAL_FAILURE(restart(1, old_binary()));
-  ASSERT_TRUE(accepted_more(load, 1000));
-  ASSERT_NO_FATAL_FAILURE(restart(1, narad_binary()));
 
   ASSERT_NO_FATAL_FAILURE(restart(2, narad_binary()));
   ASSERT_TRUE(soon([&] { return is_upgraded(); }, 60s, 100ms));
   ASSERT_NO_FATAL_FAILURE(move(0, 2));
-  if (adds_a_level()) {
-    ASSERT_NO_FATAL_FAILURE(expect_old_binary_to_refuse(2));
-  } else {
-    // The old release still works, and takes part in replication for the rest of the test.
-    ASSERT_NO_FATAL_FAILURE(restart(2, old_binary()));
-  }
+  ASSERT_NO_FATAL_FAILURE(expect_old_binary_to_refuse(2));
   ASSERT_TRUE(accepted_more(load, 1000));
 
   const auto edited =
@@ -147,8 +172,7 @@ TEST_F(Upgrade, NodeByNodeUnderLoadWithMovesAndThenThreeCopies_LosesNothing) {
   EXPECT_TRUE(lost.empty());
 }
 
-TEST_F(Upgrade, LevelIsRaisedPastADeadMember_ItsOldBinaryIsRefusedUntilItIsUpgraded) {
-  if (!adds_a_level()) GTEST_SKIP() << "the old release has the current feature level";
+TEST_F(RollingUpgrade, LevelIsRaisedPastADeadMember_ItsOldBinaryIsRefusedUntilItIsUpgraded) {
   for (std::size_t i = 0; i < 2; ++i) ASSERT_NO_FATAL_FAILURE(restart(i, narad_binary()));
   cluster.node(2).kill9();
   const auto raised = [&] {
@@ -166,13 +190,59 @@ TEST_F(Upgrade, LevelIsRaisedPastADeadMember_ItsOldBinaryIsRefusedUntilItIsUpgra
   EXPECT_TRUE(soon([&] { return knows_topic(cluster.node(2), "later"); }));
 }
 
-TEST_F(Upgrade, OldBinaryJoinsAfterTheRaise_IsRefused) {
-  if (!adds_a_level()) GTEST_SKIP() << "the old release has the current feature level";
+TEST_F(RollingUpgrade, OldBinaryJoinsAfterTheRaise_IsRefused) {
   for (std::size_t i = 0; i < 3; ++i) ASSERT_NO_FATAL_FAILURE(restart(i, narad_binary()));
   ASSERT_TRUE(soon([&] { return is_upgraded(); }, 60s, 100ms));
   EXPECT_FALSE(cluster.add());
   EXPECT_THAT(cluster.node(3).log(), HasSubstr("too old"));
   EXPECT_FALSE(owned_by(cluster, 0).contains(Cluster::id(3)));
+}
+
+TEST_F(RollingUpgrade, EmptyNodeIsAddedFirst_ItJoinsOnceAMemberIsUpgraded) {
+  cluster.node(2).destroy();
+  cluster.node(2).set_binary(narad_binary());
+  cluster.node(2).launch();
+  EXPECT_TRUE(soon([&] {
+    return waiting_for(cluster.node(2).port()).find("waiting for the upgrade of n0, n1") !=
+           std::string::npos;
+  }));
+  ASSERT_NO_FATAL_FAILURE(restart(0, narad_binary()));
+  EXPECT_TRUE(cluster.node(2).await_ready()) << cluster.node(2).why();
+}
+
+TEST_F(StoppedUpgrade, NewNodeMeetsOldOnes_ItRefusesAndTheOldBinaryStartsAgain) {
+  ASSERT_NO_FATAL_FAILURE(produce(300));
+  Broker& node = cluster.node(0);
+  ASSERT_TRUE(node.terminate(30s));
+  node.set_binary(narad_binary());
+  ASSERT_FALSE(node.start());
+  EXPECT_THAT(node.why(), HasSubstr("cannot run beside n1 (version 0."));
+  ASSERT_NO_FATAL_FAILURE(restart(0, old_binary()));
+  ASSERT_NO_FATAL_FAILURE(produce(300));
+
+  for (std::size_t i = 0; i < 3; ++i) cluster.node(i).kill9();
+  for (std::size_t i = 0; i < 3; ++i) launch(i, narad_binary());
+  for (std::size_t i = 0; i < 3; ++i) ASSERT_TRUE(cluster.node(i).await_ready());
+  expect_everything();
+}
+
+TEST_F(StoppedUpgrade, OneMemberIsLate_TheOthersWaitAndCanStillGoBack) {
+  ASSERT_NO_FATAL_FAILURE(produce(300));
+  for (std::size_t i = 0; i < 3; ++i) ASSERT_TRUE(cluster.node(i).terminate(60s));
+  for (std::size_t i = 0; i < 2; ++i) launch(i, narad_binary());
+  for (std::size_t i = 0; i < 2; ++i) ASSERT_TRUE(waits_for(i, "its raise waits for n2 ("));
+  std::this_thread::sleep_for(3s);  // they elect a leader, which nothing shows
+  for (std::size_t i = 0; i < 2; ++i) ASSERT_EQ(cluster.node(i).terminate().value().code, 0);
+  for (std::size_t i = 0; i < 3; ++i) launch(i, old_binary());
+  for (std::size_t i = 0; i < 3; ++i) ASSERT_TRUE(cluster.node(i).await_ready());
+  ASSERT_NO_FATAL_FAILURE(produce(300));
+
+  for (std::size_t i = 0; i < 3; ++i) ASSERT_TRUE(cluster.node(i).terminate(60s));
+  for (std::size_t i = 0; i < 3; ++i) launch(i, narad_binary());
+  for (std::size_t i = 0; i < 3; ++i) ASSERT_TRUE(cluster.node(i).await_ready());
+  EXPECT_TRUE(is_upgraded());
+  expect_everything();
+  ASSERT_NO_FATAL_FAILURE(expect_old_binary_to_refuse(2));
 }
 
 }  // namespace
