@@ -308,7 +308,7 @@ TEST_F(Commands, RefusedDuration_SuggestsOneThatIsAccepted) {
   good("narad topic add t --retention 1h");
   EXPECT_THAT(good("narad topic edit t --retention -1"), HasSubstr(R"("retention_ms": 0,)"));
   EXPECT_THAT(sh("narad topic edit t --redelivery-backoff 1d").err, HasSubstr("at most 12h"));
-  good("narad topic edit t --redelivery-backoff 12h");
+  good("narad topic edit t --redelivery-backoff 12h --redelivery-backoff-max 12h");
   EXPECT_THAT(sh("narad topic add c --parent t --delay 53w").err, HasSubstr("at most 365d"));
   good("narad topic add c --parent t --delay 365d");
 }

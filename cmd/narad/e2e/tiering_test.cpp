@@ -201,10 +201,10 @@ TEST_F(TieredNode, HttpsEndpoint_IsVerifiedAndNoOutputHasASecret) {
   EXPECT_THAT(check_failure(), ::testing::ContainsRegex("tiering.ca_file: .*absent.pem"));
   settings["NARAD_TIERING_CA_FILE"] = own.ca_file();
   const std::string checked = check_failure();
-  EXPECT_THAT(checked, HasSubstr("HTTP 404"));
+  EXPECT_THAT(checked, HasSubstr("HTTP 415"));
   ASSERT_NO_FATAL_FAILURE(start());
   const std::string refused = cli({"topic", "add", "events", "--local-retention", "1s"}).err;
-  EXPECT_THAT(refused, HasSubstr("HTTP 404"));
+  EXPECT_THAT(refused, HasSubstr("HTTP 415"));
   const std::string shown = cli({"config", "show"}).out;
   EXPECT_THAT(shown, ::testing::ContainsRegex("AWS_SECRET_ACCESS_KEY +.hidden."));
   const std::string metrics = node.client().get("/metrics").value().body;
