@@ -69,12 +69,14 @@ TEST_F(MoveListing, CMT_4_AGE_2_NamesTheMoveTheLogAndEverySegment) {
   for (std::size_t i = 0; i < l.segments.size(); ++i) {
     const ListedSegment& s = l.segments[i];
     EXPECT_EQ(s.sealed, i + 1 < l.segments.size());
-    EXPECT_EQ(s.bytes, on_disk(s.base).size()) << "sealed ones whole, the active one as committed";
+    std::string file = on_disk(s.base);
+    if (!s.sealed) file.resize(file.find_last_not_of('\0') + 1);  // without its padding
+    EXPECT_EQ(s.bytes, file.size()) << "sealed ones whole, the active one as committed";
     ASSERT_TRUE(s.mtime);
     EXPECT_GE(*s.mtime, began);
     EXPECT_LE(*s.mtime, *l.listed_at);
     if (i > 0) EXPECT_GT(*s.mtime, *l.segments[i - 1].mtime);
-    EXPECT_EQ(whole(s), on_disk(s.base));
+    EXPECT_EQ(whole(s), file);
   }
 }
 
@@ -108,6 +110,7 @@ TEST_F(MoveListing, AGE_6_WhatWasWrittenWhileTheClockWasBehind_HasNoTime) {
 
 // A commit fails after its bytes were written, and its truncation takes a while.
 TEST_F(MoveListing, CMT_1_CMT_2_CMT_9_BytesOfNoCommit_AreNeitherListedNorRead) {
+  knobs.padding.total_bytes = 0;  // so that the file's size shows what has been written
   has_peers = true;
   begin(1, 0);
   settle();
@@ -232,6 +235,7 @@ TEST_F(MoveListing, SRC_13_AfterACrash_TheListingIsOfTheRecoveredLog) {
 
 // Bytes of a frame that was being written as the process died.
 TEST_F(MoveListing, CMT_3_OfAClosedLog_TheEndIsFoundByItsHeaders) {
+  knobs.padding.total_bytes = 0;  // so that the file's size shows what has been written
   begin();
   set_target();
   const std::string committed = on_disk(Offset(0));

@@ -4,6 +4,7 @@
 
 #include "internal/placement/moves/destination/copy_rules.h"
 #include "internal/placement/moves/host/move_world_for_test.h"
+#include "internal/storage/delivery/journal/lease_format.h"
 
 namespace narad::moves::host {
 namespace {
@@ -79,13 +80,32 @@ TEST_F(MoveSource, FRZ_3_FRZ_4_CLI_5_NoNewLeasesWhileThoseThatAreOutStayUsable) 
   const auto leases = consume(3);
   ASSERT_EQ(leases.size(), 3u);
   set_target();
-  const auto token = freeze().value().token;
+  wire::FreezeRequest request;
+  request.move = move();
+  const auto frozen = spawn(booted->source->freeze(std::move(request)));
+  settle(100ms);
+  ASSERT_TRUE(row().freeze_armed);
   EXPECT_TRUE(consume(10).empty()) << "two records are there, and are not given";
   EXPECT_EQ(consume(10, std::nullopt).size(), 5u) << "those of the other partition";
   EXPECT_TRUE(settle_one(leases[0]));
   EXPECT_TRUE(settle_one(leases[1], SettleMode::extend));
   EXPECT_TRUE(settle_one(leases[2], SettleMode::nack));
+  ASSERT_TRUE(wait_for([&] { return frozen->has_value(); }));
+  ASSERT_TRUE(**frozen);
   EXPECT_TRUE(consume(10).empty()) << "not even what was given back";
+}
+
+// Once the listing has the leases, their next owner must settle them, or this one after an abort.
+TEST_F(MoveSource, FRZ_4_ListedLease_IsSettledOnceTheFreezeHasEnded) {
+  begin();
+  const auto leases = consume(1);
+  ASSERT_EQ(leases.size(), 1u);
+  set_target();
+  ASSERT_TRUE(freeze());
+  expect_error(settle_one(leases[0]), Errc::not_owner);
+  clear_target();
+  settle();
+  EXPECT_TRUE(settle_one(leases[0]));
 }
 
 TEST_F(MoveSource, FRZ_10_FRZ_11_FRZ_14_LeasesGetHalfASecondAndTheirAcksAreListed) {
@@ -312,13 +332,18 @@ TEST_F(MoveSource, CON_2_WhatIsUnackedAtTheFlip_IsLeftToTheNewOwner) {
   set_target();
   const auto frozen = freeze();
   ASSERT_TRUE(frozen) << frozen.error().text();
-  EXPECT_TRUE(settle_one(leases[1])) << "it counts here, and comes after the capture";
+  expect_error(settle_one(leases[1]), Errc::not_owner);  // it comes after the capture
   flip(*frozen.value().token);
   expect_error(settle_one(leases[2]), Errc::not_owner);
   const Listing& captured = *frozen.value().listing;
   const auto copied = copied_positions(captured, captured.hwm).positions;
-  EXPECT_EQ(copied.frontier, Offset(1)) << "the second and the third are delivered again";
+  EXPECT_EQ(copied.frontier, Offset(1)) << "the second and the third are not acked";
   EXPECT_TRUE(copied.acked_ahead.empty());
+  const delivery::LeaseState listed =
+      delivery::decode_leases(as_bytes(captured.leases), topic.incarnation.value()).state;
+  ASSERT_EQ(listed.leases.size(), 2u);
+  EXPECT_EQ(listed.leases[0].offset, Offset(1));
+  EXPECT_EQ(listed.leases[1].offset, Offset(2));
 }
 
 // A commit that is queued when the flip is applied.
