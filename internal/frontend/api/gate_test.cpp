@@ -441,7 +441,12 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
       const bool expected = user == "admin" || user == "deputy" || c.allowed.contains(user);
       EXPECT_EQ(response.status != 403, expected) << user << " " << c.route << response.body;
       EXPECT_NE(response.status, 401) << user << " " << c.route;
-      EXPECT_LT(response.status, 500) << user << " " << c.route << response.body;
+      // The fixture has no queues, consumers, backups or object store behind their routes.
+      const bool lacks_service =
+          response.status == 503 && (response.body.find("does not serve") != std::string::npos ||
+                                     response.body.find("does not track") != std::string::npos);
+      EXPECT_TRUE(response.status < 500 || lacks_service)
+          << user << " " << c.route << response.body;
       if (!expected) {
         const std::string start = c.allowed == readers ? "no grant" : "forbidden: user " + user;
         EXPECT_TRUE(f.error(response).starts_with(start)) << response.body;

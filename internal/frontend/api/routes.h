@@ -3,7 +3,6 @@
 // Handlers run on the node's event loop. Private to this directory.
 #include <span>
 
-#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/context.h"
 #include "internal/frontend/api/gate.h"
 #include "internal/frontend/api/route_inputs.h"
@@ -26,7 +25,8 @@ struct RouteSpec {
   Right right = Right::unset;
   std::string_view audit{};  // audit log action of an administrative write; otherwise empty
   // Below this cluster feature level, the route responds with 409 and names the nodes to upgrade.
-  std::uint64_t feature_level = kOldestServedLevel;
+  // 0 for most routes: a node that has not joined a cluster yet has a level below any served one.
+  std::uint64_t feature_level = 0;
 };
 // Returns all routes. A route's id is its index in the result. `options` supplies the size limit
 // for batch bodies.

@@ -64,10 +64,10 @@ TEST(BalanceMetrics, OBS_7_DrainsThatWait_AreShownByNodeAndReason) {
   BalancerReport report;
   report.drains = {{"n3", true, false, 2, 0, 0, {{DrainRule::no_receiver, "nobody", true}}}};
   p.publisher.publish(report);
-  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receiver\"} 1\n"));
+  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receivers\"} 1\n"));
   report.drains[0].reasons = {{DrainRule::ingress_backlog, "holds 7 messages"}};
   p.publisher.publish(report);
-  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receiver\"} 0\n"));
+  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receivers\"} 0\n"));
   EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"dispatch_backlog\"} 1\n"));
 }
 
@@ -79,7 +79,7 @@ TEST(BalanceMetrics, WhatIsOverOrSeenByAnotherLeader_IsZero) {
   p.publisher.publish(report);
   p.publisher.publish({});
   EXPECT_EQ(p.moves("target_dead"), 0);
-  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receiver\"} 0\n"));
+  EXPECT_TRUE(p.says("narad_decommission_blocked{node=\"n3\",reason=\"no_receivers\"} 0\n"));
 }
 
 TEST(BalanceMetrics, NormalStepsOfADrain_HaveNoSeries) {

@@ -2,6 +2,7 @@
 // higher level.
 #include "internal/cluster/metastore/rules/features.h"
 
+#include "internal/core/model/feature_level.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"

@@ -79,5 +79,16 @@ TEST(Features, RouteOfAHigherLevel_Is409AndNamesTheNodesUntilTheLevelRises) {
   EXPECT_EQ(f.get("/v1/topics").status, 200);
 }
 
+TEST(Features, NodeThatHasNoClusterYet_StillSaysWhatItWaitsFor) {
+  Fixture f;
+  f.broker.set_level(metastore::State().feature_level);
+  f.broker.ready = {};
+  f.broker.ready.waiting_for = {"waiting to hear from n2"};
+  EXPECT_EQ(f.get("/healthz").status, 200);
+  const auto readiness = f.get("/readyz");
+  EXPECT_EQ(readiness.status, 503);
+  EXPECT_THAT(readiness.body, HasSubstr("waiting to hear from n2"));
+}
+
 }  // namespace
 }  // namespace narad::api

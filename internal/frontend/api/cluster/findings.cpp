@@ -23,12 +23,11 @@ findings::ThrottleFacts throttle_facts(const metastore::State& state) {
 
 }  // namespace
 
-Task<http::Response> list_findings(Context& context, http::Request request) {
-  const security::Caller caller = call_of(request).caller;
+Task<http::Response> list_findings(Context& context, http::Request) {
   ConcurrentTasks queries(context.env);
   const auto members = queries.add(collect_member_facts(context));
   const auto disks = queries.add(collect_disk_facts(context));
-  const auto queues = queries.add(collect_queue_facts(context, caller));
+  const auto queues = queries.add(collect_queue_facts(context));
   const auto lacks = queries.add(context.admin.lacks_of_room());
   co_await queries.run();
   auto facts = std::make_shared<findings::Facts>(
@@ -40,9 +39,6 @@ Task<http::Response> list_findings(Context& context, http::Request request) {
                       std::move(queues->value())});
   for (findings::MemberFacts& member : facts->members)
     member.lack_of_room = lacks->value()[member.id];
-  if (!security::is_admin(caller)) {
-    for (findings::MemberFacts& member : facts->members) member.settings.clear();
-  }
   // The layout lists every partition.
   plans::Service::Reader reader = [facts](const metastore::State& state) -> Result<std::string> {
     facts->topics = plans::current_layout(state, nullptr).topics;

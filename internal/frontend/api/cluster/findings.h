@@ -9,8 +9,7 @@ namespace narad::api {
 Task<std::vector<findings::MemberFacts>> collect_member_facts(Context& context);
 // disks.cpp
 Task<std::vector<findings::DiskFacts>> collect_disk_facts(Context& context);
-// topics/backlog.cpp. Of a topic that the caller may not read, it gives only the space.
-Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context,
-                                                            security::Caller caller);
+// topics/backlog.cpp
+Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context);
 
 }  // namespace narad::api

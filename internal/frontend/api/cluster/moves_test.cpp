@@ -594,7 +594,7 @@ TEST(MoveOrders, OnlyAdmins_GiveThem) {
   f.set_target("n2");
   f.add("svc", {{GrantAction::produce, {"orders"}}});
   f.as("svc");
-  EXPECT_EQ(f.get("/v1/cluster/moves").status, 200);
+  EXPECT_EQ(f.get("/v1/cluster/moves").status, 403);
   EXPECT_EQ(f.post("/v1/cluster/moves/orders/1/abort").status, 403);
   EXPECT_EQ(f.post("/v1/cluster/moves", R"({"topic":"orders","partition":1,"to":"n3"})").status,
             403);
@@ -726,7 +726,7 @@ TEST(Throttle, OnlyAdmins_ChangeIt_AndThatIsRecorded) {
       << f.last_line();
   f.add("svc", {{GrantAction::produce, {"orders"}}});
   f.as("svc");
-  EXPECT_EQ(f.get("/v1/cluster/throttle").status, 200);
+  EXPECT_EQ(f.get("/v1/cluster/throttle").status, 403);
   EXPECT_EQ(f.put("/v1/cluster/throttle", R"({"max_bytes_per_second":0})").status, 403);
   EXPECT_EQ(f.remove("/v1/cluster/throttle").status, 403);
   EXPECT_EQ(f.broker.view()->move_rate, 5'000'000u);

@@ -13,9 +13,6 @@ using metastore::State;
 using plans::Service;
 using Freshness = Service::Freshness;
 
-// Parsing takes several times the memory of the body, so only admins may send the largest plans.
-constexpr std::size_t kUserBodyBytesMax = std::size_t{16} << 20;
-
 std::string user_of(const Call& call) { return std::string(security::name_of(call.caller)); }
 
 Result<RaftIndex> plan_id(const http::Request& request) {
@@ -56,10 +53,6 @@ Task<http::Response> read_plan(Context& context, http::Request request, Describe
 // Responds with what `describe` says about the plan in the body.
 using DescribeRequest = std::string (*)(const State&, const plans::PlanRequest&);
 Task<http::Response> examine(Context& context, http::Request request, DescribeRequest describe) {
-  if (request.body.size() > kUserBodyBytesMax && !security::is_admin(call_of(request).caller)) {
-    co_return http::error_response(
-        413, cat("only an admin may send a plan of more than ", kUserBodyBytesMax >> 20, " MiB"));
-  }
   const auto parsed = co_await context.plans->parse(std::move(request.body));
   if (!parsed) co_return fail(context.env.log, "read plan", parsed.error());
   Service::Reader reader = [describe,

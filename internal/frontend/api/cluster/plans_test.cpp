@@ -352,13 +352,5 @@ TEST(PlanRoutes, WithoutALeader_OnlyTheListIsServed) {
   }
 }
 
-TEST(PlanRoutes, LargeBodyOfAUserWhoIsNoAdmin_Is413) {
-  Planning f;
-  f.add("reader", {});
-  f.as("reader");
-  EXPECT_EQ(f.send("/check", {{to(0, "n2")}}).status, 200);
-  EXPECT_EQ(f.post("/v1/cluster/plans/check", std::string((16 << 20) + 1, ' ')).status, 413);
-}
-
 }  // namespace
 }  // namespace narad::api

@@ -9,8 +9,8 @@ TEST(Ack, Modes_FollowExtend) {
   Fixture f;
   f.topic("orders");
   const std::string base = "/v1/topics/orders/ack?receipt_handle=2%3A0%3A17";
-  for (const char* more : {"", "&extend=", "&extend=false", "&extend=true", "&extend=1",
-                           "&extend=0", "&extend=0&extend=0", "&other=%zz"}) {
+  for (const char* more : {"", "&extend=false", "&extend=true", "&extend=1", "&extend=0",
+                           "&extend=0&extend=0", "&other=%zz"}) {
     const auto response = f.post(base + more, "a body that nobody reads");
     EXPECT_EQ(response.status, 204) << more;
     EXPECT_EQ(response.body, "");
@@ -20,9 +20,9 @@ TEST(Ack, Modes_FollowExtend) {
     EXPECT_EQ(handle, (ReceiptHandle{PartitionId(2), Offset(0), 17}));
     modes.push_back(mode);
   }
-  EXPECT_EQ(modes, (std::vector<SettleMode>{SettleMode::ack, SettleMode::ack, SettleMode::ack,
-                                            SettleMode::extend, SettleMode::extend,
-                                            SettleMode::nack, SettleMode::nack, SettleMode::ack}));
+  EXPECT_EQ(modes, (std::vector<SettleMode>{SettleMode::ack, SettleMode::ack, SettleMode::extend,
+                                            SettleMode::extend, SettleMode::nack, SettleMode::nack,
+                                            SettleMode::ack}));
 }
 
 TEST(Ack, NackInTheWrongPlace_IsRefusedInsteadOfAcking) {

@@ -43,7 +43,7 @@ TEST(OrderingSettings, NewTopic_GetsDefaultsOrAClearRefusal) {
       f.get("/v1/topics/ordered").body,
       HasSubstr(R"("deduplication_window_ms":300000,"deduplication_scope":"key","ordered":true)"));
   EXPECT_THAT(f.get("/v1/topics/plain").body, ::testing::Not(HasSubstr("deduplication")));
-  EXPECT_THAT(f.get("/v1/topics/ordered").body, HasSubstr("holds back its key"));
+  EXPECT_THAT(f.change("ordered", R"("redelivery_backoff_ms":0)"), HasSubstr("holds back its key"));
   EXPECT_THAT(f.create(R"("deduplication_scope":"key")"), fails_with(400, "needs a window"));
   EXPECT_THAT(f.create(R"("deduplication_window_ms":29999)"), fails_with(400, "30s"));
   EXPECT_THAT(f.create(R"("deduplication_window_ms":3600001)"), fails_with(400, "1h"));

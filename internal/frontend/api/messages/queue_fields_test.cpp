@@ -276,6 +276,7 @@ TEST(QueueFields, GrowingBackoff_IsShownWithAWarningIfRetentionOutrunsIt) {
   const auto change = [&f](std::string_view fields) {
     return f.patch("/v1/topics/jobs", cat("{", fields, "}"));
   };
+  ASSERT_EQ(change(R"("redelivery_backoff_ms":0)").status, 200);
   EXPECT_EQ(change(R"("redelivery_backoff_multiplier":2)").status, 400);
   const std::string fits =
       change(

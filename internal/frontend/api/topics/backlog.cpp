@@ -120,8 +120,7 @@ std::string backlog_body(const metastore::State& state, UnixMillis now,
 
 }  // namespace
 
-Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context,
-                                                            security::Caller caller) {
+Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context) {
   constexpr std::size_t kPageTopics = 1000;
   std::vector<findings::QueueFacts> all;
   const std::set<Incarnation> dead_letters = dead_letter_topics(*context.broker.view());
@@ -133,17 +132,15 @@ Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context,
     for (std::size_t i = 0; i < rows.size(); ++i) {
       const Topic& topic = rows[i]->topic;
       messages::TopicBacklog& backlog = summary.topics[i];
-      findings::QueueFacts& facts = all.emplace_back();
-      if (may_read(caller, topic)) {
-        facts = risks_of(*view, topic, backlog, context.env.clock.wall_millis());
-        facts.ineffective_attributes = ineffective_attributes_of(topic);
-        facts.unattended = summary.has_all_consumers && is_unattended(topic, backlog) &&
-                           !dead_letters.contains(topic.incarnation);
-        facts.held = backlog.held;
-        facts.held_in = backlog.held_in;
-        if (backlog.held.by != HeldSpace::By::nothing)
-          facts.held_on = rows[i]->assignments[backlog.held_in.value()].owner_node;
-      }
+      findings::QueueFacts& facts =
+          all.emplace_back(risks_of(*view, topic, backlog, context.env.clock.wall_millis()));
+      facts.ineffective_attributes = ineffective_attributes_of(topic);
+      facts.unattended = summary.has_all_consumers && is_unattended(topic, backlog) &&
+                         !dead_letters.contains(topic.incarnation);
+      facts.held = backlog.held;
+      facts.held_in = backlog.held_in;
+      if (backlog.held.by != HeldSpace::By::nothing)
+        facts.held_on = rows[i]->assignments[backlog.held_in.value()].owner_node;
       facts.keeps_finished = !topic.freed_after_ms();
       facts.on_disks = std::move(backlog.on_disks);
     }

@@ -89,11 +89,12 @@ TEST(Backlog, TopicAtRisk_SaysWhy) {
     backlogs.each.stored_for_ms = stored_for_ms;
     return f.get("/v1/backlog").body;
   };
-  EXPECT_THAT(body_at(7'900'000), HasSubstr(R"("complete":false})"));
-  EXPECT_THAT(body_at(8'100'000), HasSubstr(R"("complete":false,"expires_at":)"));
+  EXPECT_THAT(body_at(7'900'000), HasSubstr(R"("dead_lettered_per_second":0.000})"));
+  EXPECT_THAT(body_at(8'100'000), HasSubstr(R"("dead_lettered_per_second":0.000,"expires_at":)"));
   // A message cannot be older than its topic, unless a clock was wrong.
-  EXPECT_THAT(body_at(20'000'000), HasSubstr(R"("complete":false,"expires_at":)"));
+  EXPECT_THAT(body_at(20'000'000), HasSubstr(R"("dead_lettered_per_second":0.000,"expires_at":)"));
   f.solo.machine.clock().step_wall(std::chrono::days(365));
+  ASSERT_TRUE(f.broker.apply(metastore::StartExpiry{f.solo.env().clock.wall_millis()}).done());
   EXPECT_THAT(body_at(20'000'000), HasSubstr(R"("overdue":true,"expires_at":)"));
   backlogs.each.partitions_at_ack_limit = 2;
   EXPECT_THAT(body_at(0), HasSubstr(R"("partitions_at_ack_limit":2})"));

@@ -128,7 +128,8 @@ TEST(Children, ReplicaFromEarliest_ShowsEachCopysNodeAndLag) {
   const std::string created = f.create(R"("parent":"orders","replica":true,"from":"earliest")");
   EXPECT_THAT(created, StartsWith(R"(201 {"name":"kid","id":")"));
   EXPECT_THAT(created, HasSubstr(R"(","partitions":2,)"));
-  EXPECT_THAT(created, EndsWith("\"attach_offsets\":[5,5],\"replica\":true}\n"));
+  EXPECT_THAT(created,
+              EndsWith("\"attach_offsets\":[5,5],\"replica\":true,\"keep_acked_ms\":3600000}\n"));
   f.lags = {{"kid", {4, std::nullopt}}};
   for (const char* target : {"/v1/topics/orders", "/v1/topics/kid"}) {
     const std::string body = f.get(target).body;

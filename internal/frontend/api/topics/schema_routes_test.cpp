@@ -210,7 +210,7 @@ TEST(SchemaMetrics, Rejections_AreCountedByReason) {
   EXPECT_EQ(f.produce("orders", "[]"), 202);
   const std::pair<const char*, std::string> cases[] = {{"malformed", "{"},
                                                        {"depth", std::string(40'000, '[')},
-                                                       {"number", "[1e999]"},
+                                                       {"number", "[1e9999]"},
                                                        {"invalid", "7"}};
   for (const auto& [reason, payload] : cases) {
     EXPECT_EQ(f.produce("orders", payload), 400);

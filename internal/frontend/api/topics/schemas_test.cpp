@@ -171,7 +171,10 @@ TEST(SchemaCache, BeyondItsMemory_DropsTheLeastRecentlyUsed) {
 
 TEST(SchemaCost, BatchBeyondTheBudget_Is413AndBlamesNoMessage) {
   Fixture f;
-  f.topic("orders", cat(R"(,"schema":)", doubling_schema(18)));
+  f.topic("orders");
+  // Only a lenient version may have so many paths.
+  const Incarnation incarnation = f.broker.view()->topics.find("orders")->topic.incarnation;
+  f.broker.apply(metastore::PutSchema{"orders", incarnation, 1, doubling_schema(18)});
   std::string batch = R"({"messages":[{"payload":1})";
   for (int i = 0; i < 150; ++i) batch += R"(,{"payload":1})";
   const auto refused = f.post("/v1/topics/orders/produce/batch", batch + "]}");

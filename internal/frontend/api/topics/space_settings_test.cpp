@@ -72,7 +72,7 @@ TEST(KeepAcked, OnlyAReplica_TakesItsParentsValue) {
     ASSERT_EQ(f.create(parent + "-copy", link + R"(,"replica":true)").status, 201);
     ASSERT_EQ(f.create(parent + "-child", link).status, 201);
     EXPECT_EQ(f.kept(parent + "-copy"), f.kept(parent));
-    EXPECT_EQ(f.kept(parent + "-child"), kKeepAckedAsRetention);
+    EXPECT_EQ(f.kept(parent + "-child"), 3'600'000);
   }
 }
 
@@ -121,7 +121,7 @@ TEST(SpaceSettings, ExportAndImport_ReproduceEveryState) {
   ASSERT_EQ(second.post("/v1/cluster/import", file).status, 200);
   EXPECT_EQ(second.post("/v1/cluster/export").body, file);
   EXPECT_THAT(file, HasSubstr(R"("max_backlog_messages":6,"max_size_bytes":7,"fanout_only":true)"));
-  for (const auto& [name, kept] : {std::pair("default", kKeepAckedAsRetention),
+  for (const auto& [name, kept] : {std::pair("default", std::int64_t{3'600'000}),
                                    {"off", 0},
                                    {"zero", kKeepAckedNone},
                                    {"copy", kKeepAckedNone},

@@ -9,7 +9,8 @@ constexpr const char* kOrders =
     R"({"name":"orders","id":"0000000000000065","partitions":3,"retention_ms":604800000,)"
     R"("visibility_timeout_ms":30000,)"
     R"("max_in_flight_per_partition":1024,"max_acked_ahead_per_partition":100000000,)"
-    R"("created_at":1783615000,"role":"standalone"})";
+    R"("created_at":1783615000,"redelivery_backoff_ms":1000,"redelivery_backoff_multiplier":2,)"
+    R"("redelivery_backoff_max_ms":300000,"role":"standalone","keep_acked_ms":3600000})";
 
 TEST(CreateTopic, WithDefaults_AnswersTheTopicObject) {
   Fixture f;
@@ -118,7 +119,7 @@ TEST(GetTopic, Statistics_FollowTheTopicObject) {
   const auto response = f.get("/v1/topics/orders");
   EXPECT_EQ(response.status, 200);
   const std::string expected =
-      R"("role":"standalone","schema_version":0,)"
+      R"("role":"standalone","keep_acked_ms":3600000,"schema_version":0,)"
       R"("partition_stats":[{"index":0,"segments":1,"oldest_offset":0,)"
       R"("next_offset":0,"high_watermark":0,"size_bytes":180,"oldest_segment_at":1783615000,)"
       R"("owner_node":"n1","status":"ok"},{"index":1,"segments":1,"oldest_offset":0,"next_offset":2,)"
@@ -160,7 +161,7 @@ TEST(ChangeTopic, Settings_AnswerTheTopicAfterwards) {
   EXPECT_NE(response.body.find("\"retention_ms\":3600000,"), std::string::npos);
   EXPECT_EQ(f.patch("/v1/topics/orders", R"({"retention_ms":-1})").status, 200);
   EXPECT_EQ(f.broker.view()->topics.find("orders")->topic.retention_ms, 0);
-  EXPECT_EQ(f.patch("/v1/topics/orders", R"({"retention_ms":0})").status, 200);
+  EXPECT_EQ(f.patch("/v1/topics/orders", R"({"reset_retention":true})").status, 200);
   EXPECT_EQ(f.broker.view()->topics.find("orders")->topic.retention_ms, 604'800'000);
   EXPECT_EQ(f.patch("/v1/topics/orders", R"({"visibility_timeout_ms":5})").status, 200);
   EXPECT_EQ(f.broker.view()->topics.find("orders")->topic.visibility_timeout_ms, 5);
@@ -288,7 +289,7 @@ TEST(DeleteTopic, Repeated_IsNotFound) {
 
 TEST(TopicObject, FanOutFields_KeepTheContractsOrder) {
   Fixture f;
-  f.topic("p");
+  f.topic("p", R"(,"redelivery_backoff_ms":0,"keep_acked_ms":null)");
   Topic& t = f.broker.edit("p");
   t.owner = "admin";
   t.role = TopicRole::parent;

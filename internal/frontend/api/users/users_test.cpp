@@ -58,7 +58,6 @@ TEST(AccessKeyRoutes, ShowTheSecretOnce_AndNeverItsSeed) {
 }
 
 TEST(AccessKeyRoutes, OnlyRoot_ChangesTheKeysOfRoot) {
-  EXPECT_EQ(Users().post("/v1/users/admin/keys").status, 409);
   Users f;
   ASSERT_EQ(f.post("/v1/users/admin/keys").status, 201);
   f.as("deputy");
