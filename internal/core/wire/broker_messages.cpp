@@ -568,6 +568,7 @@ Result<StatsCall> decode_stats(std::string_view body) {
   const std::size_t count = in.count(1);
   call.partitions.reserve(count);
   for (std::size_t i = 0; i < count && in.ok(); ++i) call.partitions.push_back(in.partition());
+  (void)in.u8();
   NARAD_TRY(in.finish());
   return call;
 }
