@@ -52,7 +52,8 @@ class PaddedLog : public ::testing::Test {
   }
   void begin_padded() {
     open();
-    append(10);
+    append(9);
+    ASSERT_TRUE(try_append(kPaddingBlockBytes));  // uses up the zeros of a quiet log
     ASSERT_GT(zero_blocks(), 0U);
   }
   void crash() {
@@ -178,7 +179,7 @@ TEST_F(PaddedLog, DiskIsNearlyFullOrZerosCannotBeWritten_TheCommitSucceeds) {
   open();
   append(7);
   fs->fail_call(sim::FsCall::pwrite, 2, false, ENOSPC);
-  append(1);
+  ASSERT_TRUE(try_append(kPaddingBlockBytes));
   EXPECT_TRUE(fs->failure_fired());
   ASSERT_TRUE(log->close());
 

@@ -125,6 +125,7 @@ class Soak {
   void consume() {
     ConsumeOptions options = options_;
     options.records_max = 1 + rng_.below(rng_.below(3) == 0 ? 12 : 1);
+    const Nanos began = solo_.machine.clock().mono();
     auto result = run_task(delivery().consume(options));
     const Nanos now = solo_.machine.clock().mono();
     std::erase_if(held_, [&](const auto& entry) { return entry.second.until <= now; });
@@ -134,8 +135,8 @@ class Soak {
       EXPECT_FALSE(held_.contains(at)) << "offset " << at << " is out twice";
       EXPECT_FALSE(data_.lost.contains(at));
       redelivered_ += delivered_.insert(at).second ? 0 : 1;
-      // Conservative: the lease began when it was taken, perhaps a slow read ago.
-      held_[at] = {leased.nonce, now + options.visibility - seconds(1)};
+      // Conservative: the lease began when it was taken, perhaps several slow reads ago.
+      held_[at] = {leased.nonce, began + options.visibility};
     }
   }
   void settle() {

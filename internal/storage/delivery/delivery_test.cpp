@@ -582,9 +582,9 @@ TEST_F(DeliveryTest, Ticks_WithoutChanges_WriteNothing) {
   open();
   log->commit(2);
   EXPECT_EQ(ack(one()), SettleStatus::done);
-  world.run(sleep_for(world.env, seconds(2)));
-  const std::uint64_t ops = world.disk.ops();
   (void)one();
+  world.run(sleep_for(world.env, seconds(3)));
+  const std::uint64_t ops = world.disk.ops();
   world.run(sleep_for(world.env, seconds(20)));
   EXPECT_EQ(world.disk.ops(), ops);
 }
@@ -629,10 +629,10 @@ TEST_F(DeliveryTest, Close_StoresEverythingAndALaterOpeningGoesOn) {
   world.disk.power_cycle();
   open();
   EXPECT_EQ(delivery->positions(), (ConsumerPositions{Offset(2), {{Offset(3), Offset(4)}}}));
-  EXPECT_EQ(ack(leases[2]), SettleStatus::stale) << "a handle of an earlier opening";
+  EXPECT_EQ(ack(leases[2]), SettleStatus::done) << "a lease outlasts its opening";
   const auto again = take(9);
-  ASSERT_EQ(again.size(), 3u);
-  EXPECT_EQ(again[0].offset, Offset(2));
+  ASSERT_EQ(again.size(), 1u);
+  EXPECT_EQ(again[0].offset, Offset(5));
   for (const Lease& lease : leases) {
     EXPECT_EQ(ack({again[0].offset, lease.nonce}), SettleStatus::stale);
   }
@@ -671,7 +671,7 @@ TEST_F(DeliveryTest, Close_WaitsForAConsumeInProgress) {
 TEST_F(DeliveryTest, DiskFull_AcksGoOnAndAreStoredWithoutARestart) {
   open();
   log->commit(10);
-  const auto leases = take(10);
+  const auto leases = take(3);  // none lasts long enough for the journal of leases
   EXPECT_EQ(ack(leases[0]), SettleStatus::done);
   ASSERT_TRUE(world.run(delivery->flush()));
   world.disk.faults.capacity_bytes = 0;

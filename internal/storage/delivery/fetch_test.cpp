@@ -25,7 +25,7 @@ TEST_F(Fetch, RecordArrives_TheWaitersOfTheTopicAreWokenAtThatMoment) {
     EXPECT_EQ(delivery->stats().in_flight, 0u);
     EXPECT_TRUE(world.run(ticket.wait(in(std::chrono::seconds(10)))));
     EXPECT_EQ(world.env.clock.mono(), data.fetched_at);
-    EXPECT_EQ(take().size(), 1u);
+    delivery->revoke({{}, {one()}});  // so that the next opening fetches the record again
     EXPECT_TRUE(close());
   }
 }
