@@ -180,12 +180,11 @@ TEST_F(SecondDisk, OpenedReadOnly_ServesItsRecordsAndCommitsOnceWritable) {
 // Three nodes with two used partitions each. Node 3 is then started without its data.
 class BareMountPoint : public testing::Test {
  protected:
-  void begin(const std::function<void()>& before_restart = {}) {
+  void begin() {
     ASSERT_TRUE(start_three(c, options));
     c.sim.run_for(20s);
     topic = c.on(1, c.broker(1).create_topic(topic_spec("t", 6))).value();
     for (std::uint32_t p = 0; p < 6; ++p) payloads.merge(produce_some(c, topic, p, 2));
-    if (before_restart) before_restart();
     restart_n3_after("/data", "/volume");
   }
   void restart_n3_after(const std::string& from, const std::string& to) {
@@ -228,22 +227,13 @@ TEST_F(BareMountPoint, ReceivesNoRecords_SoTheMountHidesNone) {
   expect_the_mount_to_hide_nothing();
 }
 
-// The metastore takes no pinned partition off the disk.
-TEST_F(BareMountPoint, UnusedPartitionIsPinnedToIt_TheNodeItselfRefusesRecords) {
-  Topic pinned;
-  begin([&] {
-    pinned = c.on(1, c.broker(1).create_topic(topic_spec("pinned", 1))).value();
-    const metastore::SetPins pin{pinned.name, pinned.incarnation, {0}, true};
-    ASSERT_TRUE(c.on(1, c.running(1).node.metastore().propose(pin)).value().done());
-    ASSERT_TRUE(owner_of(c, pinned) == 3 || move_to(c, pinned, 3));
-  });
-  ASSERT_EQ(owner_of(c, pinned), 3);
-  const auto opened =
-      c.on(3, c.running(3).node.partitions().open({pinned.name, PartitionId(0)}, pinned.incarnation,
-                                                  storage::OpenFor::commit));
-  ASSERT_FALSE(opened);
-  EXPECT_THAT(opened.error().text(), testing::HasSubstr("receives no partitions"));
-  expect_the_mount_to_hide_nothing();
+// That protects a partition which is opened before the metastore knows of the fault.
+TEST_F(BareMountPoint, TheNodeItself_RefusesNewPartitions) {
+  begin();
+  storage::Partitions& partitions = c.running(3).node.partitions();
+  const Result<void> checked = partitions.health().check_mounted(partitions.data().disks().at(0));
+  ASSERT_FALSE(checked);
+  EXPECT_THAT(checked.error().text(), testing::HasSubstr("/data receives no partitions"));
 }
 
 TEST_F(BareMountPoint, ItsPartitionsAreReset_TheNodeReceivesAgain) {

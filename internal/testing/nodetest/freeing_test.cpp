@@ -559,7 +559,8 @@ TEST_F(Freeing, SmallJobsBehindALargeAckedOne_CountWithTheirOwnSizeAlsoWhenClose
   ack_all();
   padding = 0;
   produce(10);
-  set(parent, &metastore::TopicPatch::max_size_bytes, 4000);
+  // The topic is below this limit, so the jobs stay in the segment of the large one.
+  set(parent, &metastore::TopicPatch::max_size_bytes, 20'000);
   for (int round = 0; round < 2; ++round) {
     const messages::TopicBacklog total = backlog();
     EXPECT_GT(total.size_bytes, 6000U);

@@ -96,7 +96,10 @@ class FullReplicas : public QueueTest {
   // Commits 20 jobs, and has the owner write 5 for which its followers have no space.
   void leave_a_tail(Ordering ordering) {
     begin_with_reserves(ordering);
+    // The size of the owner's disk at the opening limits that of the segments.
+    c.machine(2).disk().faults.capacity_bytes = disk_bytes_at_opening;
     for (int i = 0; i < 4; ++i) ASSERT_TRUE(submit(5));
+    c.machine(2).disk().faults.capacity_bytes = kReplicaDiskBytes;
     c.sim.run_for(2s);
     fill_during_commit({1, 3});
     tail = large_jobs(5);
@@ -119,6 +122,7 @@ class FullReplicas : public QueueTest {
 
   static constexpr Ordering kOrderedJobs{.window_ms = 60'000, .ordered = true};
   std::vector<MessagePtr> tail;
+  std::uint64_t disk_bytes_at_opening = kReplicaDiskBytes;
 
  private:
   MessageIdSource job_ids_{3, 4};
@@ -301,10 +305,12 @@ TEST_F(FullReplicas, FollowersRestartToo_OwnerKeepsItsTailAndOneTakesItFromItsRe
 }
 
 TEST_F(FullReplicas, FollowersLackSpace_AcksFreeTheSegmentAndTheTailIsCommitted) {
+  disk_bytes_at_opening = 8 * kReplicaDiskBytes;  // one segment takes the tail too
   leave_a_tail({});
   EXPECT_EQ(c.machine(2).log().count(kTailWithdrawn), 1U);
   EXPECT_EQ(finish_all().size(), 20U);
   c.sim.run_for(30s);
+  expect_freed_and_add_room();
   EXPECT_TRUE(commit(tail));
   EXPECT_EQ(finish_all(), (std::set{20, 21, 22, 23, 24}));
   EXPECT_EQ(row(parent).in_sync.size(), 3U);

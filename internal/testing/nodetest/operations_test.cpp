@@ -69,9 +69,9 @@ TEST_F(Asked, OBS_7_ADrainThatWaits_IsInTheMetricsOfTheLeaderUntilItIsCancelled)
   const int draining = other();
   set_draining(draining, true);
   const int at = leader();
-  const auto shown = [&] { return blocked(at, draining, "min_voters") == 1; };
+  const auto shown = [&] { return blocked(at, draining, "below_min_voters") == 1; };
   EXPECT_TRUE(c.sim.run_until(shown, 20s));
-  EXPECT_EQ(blocked(draining, draining, "min_voters"), 0) << "only the leader counts";
+  EXPECT_EQ(blocked(draining, draining, "below_min_voters"), 0) << "only the leader counts";
   for (int i = 1; i <= 3; ++i) {
     const auto drains = c.on(i, c.admin(i).drains());
     ASSERT_EQ(drains.size(), 1u) << i;

@@ -216,7 +216,7 @@ TEST(SqsNodes, AnyNodeServesANewQueue_AndBothApisSeeItsMessages) {
   EXPECT_EQ(consumed["id"], sent["MessageId"]);
   EXPECT_EQ(consumed["a"], "v");
   EXPECT_EQ(c.broker(1).view()->topics.get("q")->topic.replication_factor, 3u);
-  EXPECT_EQ(c.broker(1).view()->topics.get("q")->topic.keep_acked, kKeepAckedAsRetention);
+  EXPECT_EQ(c.broker(1).view()->topics.get("q")->topic.keep_acked, 3'600'000);
 
   ASSERT_EQ(c.native(1, http::Method::post, "/v1/topics/q/produce", "native").status, 202);
   EXPECT_EQ(c.sqs(2, "ReceiveMessage", R"("WaitTimeSeconds":5)")["Body"], "native");
@@ -597,10 +597,10 @@ TEST(SqsNodes, EveryAcceptedMessage_IsReceivedAfterCrashes) {
 // Makes "q" a FIFO queue whose messages go to "q-dead" after one delivery.
 void create_fifo(SqsCluster& c) {
   c.use_new_key("admin");
-  for (
-      const char* topic :
-      {R"({"name":"q-dead","partitions":1,"ordered":true})",
-       R"({"name":"q","partitions":1,"ordered":true,"max_deliveries":1,"dead_letter_topic":"q-dead"})"})
+  for (const char* topic :
+       {R"({"name":"q-dead","partitions":1,"ordered":true})",
+        R"({"name":"q","partitions":1,"ordered":true,"redelivery_backoff_ms":0,)"
+        R"("max_deliveries":1,"dead_letter_topic":"q-dead"})"})
     EXPECT_EQ(c.native(1, http::Method::post, "/v1/topics", topic).status, 201);
   c.sim.run_for(2s);
 }
@@ -694,6 +694,7 @@ TEST(SqsNodes, LargeAttribute_PassesThroughDeadLettersChildrenAndNativeJson) {
     http::ClientRequest request(http::Method::get,
                                 cat("/v1/topics/", topic, "/consume?max=5&wait=5s"));
     request.headers.add("Authorization", http::basic_authorization("admin", "password"));
+    request.headers.add("X-Narad-Client", "test");
     request.headers.add("Accept", "application/vnd.narad.batch; version=2");
     return c.exchange({"n3", 7942}, std::move(request));
   };

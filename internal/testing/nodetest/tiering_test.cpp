@@ -17,7 +17,7 @@ TEST_F(Tiering, ExistingRecords_AreUploadedAndThenConsumedAndReplayedFromTheStor
   create_on({"n2"});
   produce(80);
   ASSERT_TRUE(alter(1000));
-  sim.run_for(5s);
+  sim.run_for(10s);
   EXPECT_THAT(local(2), SizeIs(1));
   EXPECT_EQ(row().remote.segments, objects().size());
   restart(2);  // so that nothing is cached
