@@ -205,7 +205,8 @@ TEST(Bootstrap, MoreInitialMembersThanOthersCanBeToldOf_TheRestJoins) {
   ASSERT_TRUE(std::holds_alternative<Bootstrap>(d)) << reason(d);
   // The report of the bootstrapping node from then on.
   wire::WhoAnswer who{
-      ids.front(), replica_of(ids.front()), kCluster, std::get<Bootstrap>(d).configuration, "", {}};
+      ids.front(), replica_of(ids.front()), kCluster, std::get<Bootstrap>(d).configuration, "",
+      {},          kSupportedFeatureLevel};
   const auto told = wire::decode_who_answer(wire::encode(who));
   ASSERT_TRUE(told) << told.error().text();
   EXPECT_EQ(told.value().bootstrap_members.size(), wire::kBootstrapNodesMax);

@@ -230,8 +230,8 @@ Task<void> Controller::release() {
   }
 }
 
-// Raises the level to the highest that all members support, once each is alive and has reported its
-// release in this term.
+// Raises the level once every member is alive and has reported, in this term, that it supports this
+// release's level.
 Task<void> Controller::raise_feature_level() {
   const metastore::ViewPtr view = consensus_.view();
   if (view->feature_level >= kSupportedFeatureLevel) co_return;
@@ -239,17 +239,14 @@ Task<void> Controller::raise_feature_level() {
   std::vector<std::string> configured;
   for (const raft::Member& member : raft.configuration.members()) configured.push_back(member.node);
   const auto members = metastore::member_support(*view, configured, leadership_.releases);
-  std::uint64_t level = kSupportedFeatureLevel;
-  for (const metastore::MemberSupport& member : members) {
-    if (member.dead || !member.release) co_return;
-    level = std::min(level, member.release->feature_level);
-  }
-  if (level <= view->feature_level) co_return;
-  metastore::Command entry = metastore::RaiseFeatureLevel{level, view->versions.members};
+  if (std::ranges::any_of(members, &metastore::MemberSupport::dead) ||
+      !metastore::lacking(members, kSupportedFeatureLevel, false).empty())
+    co_return;
+  metastore::Command entry =
+      metastore::RaiseFeatureLevel{kSupportedFeatureLevel, view->versions.members};
   co_await propose(std::move(entry), "raise the feature level");
-  if (consensus_.view()->feature_level == level) {
-    NARAD_LOG_INFO(env_.log, "feature level raised", {"level", level});
-  }
+  if (consensus_.view()->feature_level == kSupportedFeatureLevel)
+    NARAD_LOG_INFO(env_.log, "feature level raised", {"level", kSupportedFeatureLevel});
 }
 
 // Assigns the partitions that need an owner. Scans only if members or assignments have changed.
