@@ -183,26 +183,24 @@ TEST(StartMove, WhatIsThereOrOnItsWay_IsPinnedOnce) {
   EXPECT_EQ(w.log.proposals, 2u);
 }
 
-TEST(StartMove, WhatIsThereOrOnItsWay_IsLeftAlone) {
+TEST(StartMove, WhatIsThereOrOnItsWay_StartsNoMove) {
   Requests w;
   EXPECT_EQ(w.start("s").value().outcome, StartOutcome::there);
   EXPECT_EQ(w.start("s", "d1").value().outcome, StartOutcome::there);
   const RaftIndex move = w.log.set_target("d");
   EXPECT_EQ(w.start("d").value().outcome, StartOutcome::on_its_way);
   EXPECT_EQ(w.start("d", "d1").value().move_id, move);
-  EXPECT_EQ(w.log.proposals, 0u);
+  EXPECT_EQ(w.log.proposals, 2u) << "only the two pins";
   // Another disk of the target is another place.
   const auto other = w.start("d", "d2");
   EXPECT_EQ(other.value().outcome, StartOutcome::started);
   EXPECT_GT(w.log.row().move_id, move);
 }
 
-// The copy would have to be opened beside the partition that it is made of.
-TEST(StartMove, AnotherDiskOfTheOwner_IsRefused) {
+TEST(StartMove, AnotherDiskOfTheOwner_IsAMove) {
   Requests w;
-  const auto answer = w.start("s", "d2").value();
-  EXPECT_EQ(answer.outcome, StartOutcome::refused);
-  EXPECT_EQ(w.log.proposals, 0u);
+  EXPECT_EQ(w.start("s", "d2").value().outcome, StartOutcome::started);
+  EXPECT_EQ(w.log.row().target_disk, "d2");
 }
 
 TEST(StartMove, WhatIsUnknown_IsNotFound) {
@@ -239,8 +237,8 @@ TEST(StartMove, MoveOfADeadSource_IsNotReplaced) {
   w.log.set_target("d");
   w.log.run(MarkDead{"s", w.log.truth().members.find("s")->stamp});
   EXPECT_EQ(w.start("e").value().refusal.rule, "source_dead");
-  EXPECT_EQ(w.start("d").value().outcome, StartOutcome::on_its_way);
   EXPECT_EQ(w.log.proposals, 0u);
+  EXPECT_EQ(w.start("d").value().outcome, StartOutcome::on_its_way);
 }
 
 TEST(StartMove, RivalWasFaster_TheAnswerIsWhatTheRivalMade) {

@@ -1,6 +1,8 @@
 // The start of whole nodes on stores whose feature level is no longer served.
 #include <gmock/gmock.h>
 
+#include <algorithm>
+
 #include "internal/testing/nodetest/earlier_cluster_for_test.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
 #include "pkg/http/client.h"
@@ -18,9 +20,8 @@ class UpgradeWait : public ::testing::Test, public EarlierCluster {
     for (int i = 1; i <= 3; ++i) stop(i);
   }
   bool has_opened_its_wal(int i) {
-    return std::ranges::any_of(machine(i).disk().all_paths(), [](const std::string& path) {
-      return path.starts_with("/data/ingress/");
-    });
+    return std::ranges::any_of(machine(i).disk().all_paths(),
+                               [](const std::string& path) { return path.ends_with(".wal"); });
   }
   // Asks from the machine of node 3, which must run.
   std::string response_of(Endpoint node, std::string path) {
@@ -97,6 +98,8 @@ TEST_F(UpgradeWait, MemberWasRemovedWhileItWasAway_ItLearnsThatAndExits) {
   stop_all();
   for (const int i : {1, 2}) boot_current(i, {"n3"});
   ASSERT_TRUE(await_ready({1, 2}));
+  machines.push_back(std::make_unique<sim::Machine>(sim, net, 3, "n4"));
+  machine(4).boot([](Env& env) { return std::make_shared<Running>(env, cluster_config("n4", 4)); });
   sim.run_for(1min);
   ASSERT_TRUE(on(1, admin(1).decommission("n3", true)).value().accepted);
   ASSERT_TRUE(sim.run_until([&] { return broker(1).view()->tombstones.contains("n3"); }, 5min));

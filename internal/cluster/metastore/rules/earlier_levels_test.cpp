@@ -55,10 +55,12 @@ TEST_F(EarlierLevels, FirstSchema_CountsTowardsTheClustersLimitFromLevel5) {
 }
 
 TEST_F(EarlierLevels, VersionsOfASchema_AreLimitedFromLevel5) {
-  std::uint32_t version = 1;
-  for (; version <= kSchemaVersionsMax; ++version)
-    ASSERT_EQ(enter(PutSchema{"t", kIncarnation, version, "true"}), "");
-  expect_rule_from(5, [&] { return !enter(PutSchema{"t", kIncarnation, version, "{}"}).empty(); });
+  const auto schema = [](std::uint32_t number) {
+    return PutSchema{"t", kIncarnation, number, cat(R"({"const":)", number, "}")};
+  };
+  std::uint32_t version = 2;
+  for (; version <= kSchemaVersionsMax; ++version) ASSERT_EQ(enter(schema(version)), "");
+  expect_rule_from(5, [&] { return !enter(schema(version)).empty(); });
 }
 
 TEST_F(EarlierLevels, NumbersInTheSchemasOfALink_AreExactFromLevel5) {
