@@ -370,6 +370,7 @@ INSTANTIATE_TEST_SUITE_P(Intermediate, StoredRelease,
 TEST(StoredFiles, BackupWithNamesAndSchemasThatAreNoLongerAccepted_IsRestoredWhole) {
   const TempDir dir;
   ASSERT_NO_FATAL_FAILURE(unpack_store("15492584", dir));
+  std::filesystem::create_directory(dir / "new-store");
   BrokerOptions options;
   options.env = {{"NARAD_TIERING_STORE", dir / "new-store"},
                  {"NARAD_SECURITY_ENABLED", "true"},
