@@ -66,6 +66,7 @@ Task<std::string> why_not_idle(Cluster& cluster, Client& client,
   const Reply doctor = co_await client.insist({"GET", "/v1/cluster/findings"});
   for (const Json& finding : doctor.body["findings"].items()) {
     const std::string check = finding["check"].text();
+    if (check == "mixed_versions" && cluster.is_mixed()) continue;
     if (std::ranges::count(kFindingsOfTopics, check) == 0 &&
         (cluster.judge.incidents.empty() || std::ranges::count(kFindingsOfFaults, check) == 0))
       co_return "the doctor reports " + finding.raw();

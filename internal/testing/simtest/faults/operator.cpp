@@ -68,9 +68,7 @@ Task<void> Operator::await_founders() {
            cluster_.newest()->feature_level >= cluster_.member(0).release.feature_level &&
            cluster_.newest()->members.size() == cluster_.joined().size();
   });
-  const bool is_mixed =
-      cluster_.member(0).release != cluster_.member(cluster_.joined().back()).release;
-  cluster_.judge.reach.hit("seen: a mixed cluster", is_mixed ? 1 : 0);
+  cluster_.judge.reach.hit("seen: a mixed cluster", cluster_.is_mixed() ? 1 : 0);
   co_await client_.wait(1s);
 }
 

@@ -196,6 +196,14 @@ bool Cluster::suffers(Cause cause) const {
   });
 }
 
+bool Cluster::is_mixed() const {
+  std::set<std::string> versions;
+  for (const Member& each : members) {
+    if (each.joined) versions.insert(each.release.version);
+  }
+  return versions.size() > 1;
+}
+
 bool Cluster::serves() const {
   return std::ranges::any_of(members,
                              [](const Member& one) { return one.joined && one.in_rotation; });

@@ -67,6 +67,8 @@ class Cluster {
   std::vector<int> joined() const;
   // Whether a fault with that cause is in force.
   bool suffers(Cause cause) const;
+  // Whether the members run different releases.
+  bool is_mixed() const;
   // Whether a node is in rotation.
   bool serves() const;
   bool is_ready(int node) const;
