@@ -388,7 +388,7 @@ function addConsoleSteps(helpers) {
     await browser.goTo('topics/mail/messages');
     await switchUser(ANN.username, ANN.password);
     await browser.shows('#message-actions', /^0 chosen Reschedule… Delete…$/);
-    assert.equal(await browser.text('.top nav'), 'Queues Cluster Account');
+    assert.equal(await browser.text('.top nav'), 'Queues Account');
     assert.equal(await browser.count('#topic-actions button'), 0);
     await browser.click('#topic-tabs a', 'Overview');
     await browser.shows('#topic-partitions', 'Owner');
@@ -422,7 +422,7 @@ function addConsoleSteps(helpers) {
     await fill({name: 'ann-jobs'});
     await confirm('Delete topic');
     await browser.shows('#outcome', 'Deleted ann-jobs.');
-    await topicsAre('mail mail-dead');
+    await topicsAre('mail');
   }, /ann-jobs.* 404 /);
 
   step('root changes the grants and the password of a user, and deletes it', async () => {

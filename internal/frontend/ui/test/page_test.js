@@ -597,7 +597,7 @@ step('2,000 topics need few elements and requests, and can be sorted and searche
   await browser.click('#topics thead button', 'Ready');
   await browser.shows('#topics tbody', /^topic-0000 /);
   await browser.press('/1999');
-  await browser.shows('#topics tbody', /^topic-1999 child of topic-1998 200 0 1,999 0 0 33 min 19 s ≥ 1 1 2.0 KiB 1,999$/);
+  await browser.shows('#topics tbody', /^topic-1999 child of topic-1998 200 0 0 1,999 0 0 33 min 19 s ≥ 1 1 2.0 KiB 1,999$/);
   assert.ok(![...large.requests.keys()].some(target => target.startsWith('/v1/topics/')), 'a topic in the list must cost no request');
   await reportLongestTask();
 });

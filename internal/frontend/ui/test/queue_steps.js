@@ -13,7 +13,7 @@ const LARGE = 'x'.repeat(300000);
 const BINARY = Buffer.from([0xff, 0x00, 0x3c]);
 const WORKER = {
   username: 'worker', password: 'worker-password',
-  grants: [{action: 'consume', patterns: ['jobs*']}, {action: 'produce', patterns: ['busy']}],
+  grants: [{action: 'consume', patterns: ['jobs*']}, {action: 'produce', patterns: ['busy']}, {action: 'create', patterns: ['slow']}],
 };
 
 const base64 = data => Buffer.from(data).toString('base64');
