@@ -179,7 +179,7 @@ def test_user_over_the_rate_limit(tmp_path):
         queue = Queue(connect(node, node.add_user("busy", "create:q-*", "produce:q-*")))
         queue.send_message(MessageBody="x" * MIB)  # uses the allowance of four minutes
         assert_is("RequestThrottled", error_of(lambda: queue.send_message(MessageBody="m")))
-        assert connect(node, node.add_user("idle")).list_queues()["QueueUrls"] == [queue.url]
+        assert connect(node, node.add_user("idle", "consume:q-*")).list_queues()["QueueUrls"] == [queue.url]
 
 
 def test_node_without_its_peers(tmp_path):

@@ -57,7 +57,7 @@ def test_signature_is_valid_for_15_minutes_either_way(node, key, monkeypatch, mi
 
 @pytest.mark.parametrize(
     ("grant", "allowed"),
-    [(None, READERS), ("create", READERS | {"CreateQueue"}), ("produce", READERS | PRODUCERS), ("consume", READERS | CONSUMERS)],
+    [(None, {"ListQueues"}), ("create", READERS | {"CreateQueue"}), ("produce", READERS | PRODUCERS), ("consume", READERS | CONSUMERS)],
 )
 def test_grant_allows_exactly_its_actions(node, sqs, queue, grant, allowed):
     source = Queue(sqs, RedrivePolicy=queue.redrive_policy(1))
