@@ -273,7 +273,7 @@ SettleStatus Delivery::ack(Lease lease) {
 }
 
 SettleStatus Delivery::extend(Lease lease, Nanos visibility) {
-  const SettleStatus status = state_->settle(SettleMode::extend, lease, visibility, state_->now());
+  const SettleStatus status = state_->set_lease_length(lease, visibility);
   state_->offer_and_arm();
   return status;
 }

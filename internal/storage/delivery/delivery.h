@@ -206,7 +206,8 @@ class Delivery : public std::enable_shared_from_this<Delivery> {
   SettleStatus ack(Lease lease);
   SettleStatus extend(Lease lease, Nanos visibility);
   SettleStatus nack(Lease lease);
-  // Returns one status per lease, in the same order.
+  // Returns one status per lease, in the same order. An extend sets each lease to `visibility`, but
+  // shortens one only if `how` names a length.
   std::vector<SettleStatus> settle_many(Settlement how, const std::vector<Lease>& leases,
                                         Nanos visibility);
   // Acks or extends without a live lease (LeaseTable::ack_late). REQUIRES: the caller has checked

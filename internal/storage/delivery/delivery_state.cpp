@@ -84,6 +84,11 @@ Result<void> DeliveryState::try_prefetch(Offset offset) {
 SettleStatus DeliveryState::settle(const Settlement& how, Lease lease, Nanos visibility, Nanos at) {
   SettleStatus status = SettleStatus::stale;
   if (closing) return status;
+  // Only an extend that names its length may shorten a lease.
+  if (how.mode == SettleMode::extend && !how.visibility) {
+    if (const auto held = table.held(lease.offset))
+      visibility = std::max(visibility, held->expiry - at);
+  }
   if (how.mode != SettleMode::ack)
     stored_leases->note_settling(lease, how.mode == SettleMode::extend ? at + visibility : at);
   switch (how.mode) {
@@ -115,6 +120,12 @@ SettleStatus DeliveryState::settle(const Settlement& how, Lease lease, Nanos vis
       break;
   }
   return status;
+}
+
+SettleStatus DeliveryState::set_lease_length(Lease lease, Nanos length) {
+  Settlement how(SettleMode::extend);
+  how.visibility = std::chrono::ceil<std::chrono::milliseconds>(length);
+  return settle(how, lease, length, now());
 }
 
 void DeliveryState::note_settled(OffsetRun records, std::uint64_t count) {

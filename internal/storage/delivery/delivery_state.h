@@ -104,6 +104,8 @@ struct DeliveryState {
   Result<void> try_prefetch(Offset offset);
 
   SettleStatus settle(const Settlement& how, Lease lease, Nanos visibility, Nanos at);
+  // Extends the lease so that it ends after `length`, even if that is earlier.
+  SettleStatus set_lease_length(Lease lease, Nanos length);
   // Call for records that the table has settled. `count` is as for AckWriter::add().
   void note_settled(OffsetRun records, std::uint64_t count);
   // Call if the frontier may have moved for any other reason.

@@ -100,6 +100,19 @@ TEST_F(WorkQueue, Visibility_SetsTheLeaseAtAnotherOwnerAndAnEmptyAnswerNamesTheL
   EXPECT_EQ(take(parent).at(0).delivery_count, 2u);
 }
 
+TEST_F(WorkQueue, ExtendWithoutALength_NeverShortensALeaseAtAnotherOwner) {
+  begin(3);
+  accept(parent, 2);
+  const auto held = take(parent, 2, 1h);
+  ASSERT_EQ(held.size(), 2u);
+  ASSERT_TRUE(settle(parent, held[0], late(SettleMode::extend)));
+  const auto batch = c.on(1, c.broker(1).settle_batch("orders", parent.incarnation,
+                                                      {held[1].handle}, SettleMode::extend));
+  ASSERT_TRUE(batch.at(0));
+  c.sim.run_for(2min);
+  EXPECT_TRUE(take(parent).empty());
+}
+
 TEST_F(WorkQueue, LeasesEndedByACrash_UseNoDeliveryAndCanBeSettledLate) {
   begin(3);
   accept(parent, 3);

@@ -104,15 +104,7 @@ void drop_late_if_ordered(const Topic& topic, Settlement& how) {
   if (topic.ordering.ordered) how.late = false;
 }
 
-// Such an extend shortens a longer lease.
-void note_default_length(const http::Request& request, const Topic& topic, const Settlement& how) {
-  if (how.mode != SettleMode::extend || how.visibility) return;
-  call_of(request).add_notice(cat("without visibility, an extend sets the lease to the topic's ",
-                                  format_duration(broker::lease_length(topic, std::nullopt)),
-                                  ", even if it was longer"));
-}
-
-// Returns the end of a lease that is extended from now on, or nullopt for any other mode.
+// Returns the earliest end of a lease that is extended now, or nullopt for any other mode.
 std::optional<UnixMillis> extended_until(const Context& context, const Topic& topic,
                                          const Settlement& how) {
   if (how.mode != SettleMode::extend) return std::nullopt;
@@ -205,7 +197,6 @@ Task<http::Response> settle_each(Context& context, http::Request& request, Form 
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
   drop_late_if_ordered(row->topic, batch.how);
-  note_default_length(request, row->topic, batch.how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, batch.how);
   HandleList list;
   list.handles.reserve(batch.handles.size());
@@ -289,7 +280,6 @@ Task<http::Response> ack(Context& context, http::Request request) {
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(name);
   if (row == nullptr) co_return topic_not_found_response();
   drop_late_if_ordered(row->topic, how);
-  note_default_length(request, row->topic, how);
   const std::optional<UnixMillis> lease_end = extended_until(context, row->topic, how);
   auto settled =
       co_await context.broker.settle(name, row->topic.incarnation, query.value().handle, how);

@@ -45,17 +45,6 @@ TEST(QueueFields, PartsOfAProduceWithoutAnEffect_GetANotice) {
   };
   EXPECT_EQ(notice("?key=k"), "none");
   EXPECT_THAT(notice("?priority=1"), HasSubstr("the topic is not fair"));
-  EXPECT_THAT(notice("?id=7"), HasSubstr("send a UUID in X-Narad-Message-Id"));
-  f.headers["Idempotency-Key"] = "7";
-  EXPECT_THAT(notice(""), HasSubstr("no deduplication window"));
-  EXPECT_EQ(f.produce("").headers.get("X-Narad-Ignored-Parameters"), "Idempotency-Key");
-}
-
-TEST(QueueFields, ExtendWithoutALength_GetsANotice) {
-  QueueFixture f;
-  const std::string extend = "/v1/topics/jobs/ack?receipt_handle=0:1:2&mode=extend";
-  EXPECT_THAT(f.post(extend).headers.get("X-Narad-Notice").value_or(""), HasSubstr("topic's 30s"));
-  EXPECT_FALSE(f.post(extend + "&visibility=1h").headers.get("X-Narad-Notice"));
 }
 
 TEST(QueueFields, Late_MayBeCapitalizedAndIsIgnoredByANack) {

@@ -74,6 +74,20 @@ TEST_F(LastingLeases, OutageOutlastsTheLease_ItsHolderCanStillExtendIt) {
   EXPECT_EQ(delivery->extend(held, 30s), SettleStatus::done);
 }
 
+TEST_F(LastingLeases, ExtendWithoutALength_OnlyMovesTheEndLater) {
+  options.visibility = 1h;
+  begin(1);
+  const Lease held = one();
+  EXPECT_EQ(delivery->settle_many(SettleMode::extend, {held}, 30s).at(0), SettleStatus::done);
+  restart();
+  world.advance(59min);
+  EXPECT_EQ(delivery->settle_many(SettleMode::extend, {held}, 5min).at(0), SettleStatus::done);
+  world.advance(4min);
+  EXPECT_EQ(offsets(1), Numbers{});
+  world.advance(2min);
+  EXPECT_EQ(offsets(1), Numbers{0});
+}
+
 TEST_F(LastingLeases, Crash_OnlyALeaseThatWasExtendedSinceCanFail) {
   begin(2);
   const auto held = take(2);

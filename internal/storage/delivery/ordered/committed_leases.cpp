@@ -97,8 +97,8 @@ Task<Result<ConsumeResult>> CommittedLeases::repeat_attempt(ConsumeOptions optio
   std::erase_if(out.records, [&](const LeasedRecord& leased) {
     const Lease lease{leased.record.offset, leased.nonce};
     const std::uint64_t key = key_hash(leased.record);
-    if (interrupted.contains(key) || state_.settle(SettleMode::extend, lease, options.visibility,
-                                                   state_.now()) != SettleStatus::done) {
+    if (interrupted.contains(key) ||
+        state_.set_lease_length(lease, options.visibility) != SettleStatus::done) {
       interrupted.insert(key);
       return true;
     }

@@ -102,7 +102,9 @@ void Queue::apply(Job& job, const Settlement& how, const Response& response) {
     // A lease that has not ended may be above a limit that was lowered meanwhile.
     const bool had_ended =
         job.lease->ends.to < response.span.from && !judge_.has_incident_in(job.lease->ends);
-    job.lease->ends = response.span.plus(how.length.value_or(settings_.visibility));
+    const Span asked = response.span.plus(how.length.value_or(settings_.visibility));
+    const Span before = how.length ? asked : job.lease->ends;
+    job.lease->ends = {std::max(asked.from, before.from), std::max(asked.to, before.to)};
     job.lease->was_revived |=
         has_lapsed || (how.late && judge_.has_failure_in({job.lease->since, judge_.now()}));
     if (had_ended || (has_lapsed && changed_at_ < job.lease->since))
