@@ -4,6 +4,7 @@
 #include <array>
 #include <utility>
 
+#include "internal/core/model/topics/exact_visibility.h"
 #include "internal/frontend/sqs/faults.h"
 #include "internal/frontend/sqs/names.h"
 #include "internal/frontend/sqs/policies.h"
@@ -239,6 +240,8 @@ Result<void> check_imported_attribute(const Topic& topic, const std::string& nam
       {"FifoQueue", "ordered"},
       {"DeduplicationScope", "deduplication_scope"}};
   if (name == "LastModifiedTimestamp") return ok();
+  if (name == kExactVisibility.substr(kAttributePrefix.size()))
+    return value == "true" ? Result<void>(ok()) : invalid_value(name, "true, or be left out");
   if (name == "RedrivePolicy" && is_redrive_policy_of(topic, value)) return ok();
   for (const auto& [attribute, setting] : kSettings) {
     if (name == attribute) return bad_input(cat("set ", setting, " instead"));

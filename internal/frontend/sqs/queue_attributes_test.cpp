@@ -23,13 +23,14 @@ TEST(SqsAttributes, Import_StoresThoseThatWorkAndNotesTheOthers) {
   const std::string policy = json::quote(kToDead);
   const http::Response response = f.post("/v1/cluster/import", cat(R"({"topics":[{"name":"dead"},
       {"name":"good","ordered":true,"max_deliveries":3,"dead_letter_topic":"dead","sqs_attributes":
-        {"DelaySeconds":"5","ContentBasedDeduplication":"true","LastModifiedTimestamp":"7","RedrivePolicy":)",
+        {"DelaySeconds":"5","ContentBasedDeduplication":"true","ExactVisibilityTimeout":"true",
+         "LastModifiedTimestamp":"7","RedrivePolicy":)",
                                                                    policy, R"(}},
       {"name":"bad","sqs_attributes":{"VisibilityTimeout":"600","MaximumMessageSize":"0",
         "ContentBasedDeduplication":"true","Colour":"red","RedrivePolicy":)",
                                                                    policy, "}}]}"));
   ASSERT_EQ(response.status, 200) << response.body;
-  EXPECT_EQ(f.broker.view()->topics.find("good")->topic.annotations.size(), 4u);
+  EXPECT_EQ(f.broker.view()->topics.find("good")->topic.annotations.size(), 5u);
   EXPECT_TRUE(f.broker.view()->topics.find("bad")->topic.annotations.empty());
   for (const char* why : {"set visibility_timeout_ms instead", "an integer from 1024",
                           "only for FIFO", "Unknown Attribute Colour", "set max_deliveries and"})

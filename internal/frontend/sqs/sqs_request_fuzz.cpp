@@ -64,7 +64,7 @@ void fuzz_attributes(const TextMap& attributes) {
   for (const auto& [name, value] : attributes) {
     const bool is_imported = check_imported_attribute(Topic(), name, value).has_value();
     NARAD_ASSERT(!is_imported || name == "LastModifiedTimestamp" || name == "RedrivePolicy" ||
-                 is_attribute_name(name));
+                 name == "ExactVisibilityTimeout" || is_attribute_name(name));
   }
   const Result<Topic> fifo = blank_queue("q.fifo", attributes);
   Result<Topic> topic = with_attributes(accepted(fifo) ? fifo.value() : Topic(), attributes);

@@ -5,6 +5,7 @@
 
 #include "internal/core/model/disks/store_errors.h"
 #include "internal/core/model/messages/attributes.h"
+#include "internal/core/model/topics/exact_visibility.h"
 #include "internal/storage/deduplication/deduplicator.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/adopted_position.h"
@@ -79,7 +80,7 @@ Result<metastore::TopicRowPtr> LocalBroker::row(const TopicPartition& id,
 // ---- opening ---------------------------------------------------------------------------------
 
 delivery::RetryRules LocalBroker::retry_rules_of(const Topic& topic) {
-  delivery::RetryRules rules{topic.max_deliveries, topic.backoff()};
+  delivery::RetryRules rules{topic.max_deliveries, topic.backoff(), has_exact_visibility(topic)};
   if (topic.ordering.ordered && topic.dead_letter_topic_deleted() &&
       env_.clock.mono() <
           rotations_.of(*metastore_.view(), topic.incarnation).takes_exhausted_until)

@@ -97,7 +97,7 @@ void resume_leases(DeliveryState& me, const DecodedLeases& stored) {
     me.stored_leases = std::make_unique<AgedLeases>(me, stored.version);
     me.selector = std::make_unique<OffsetSelector>(me);
   }
-  me.table.set_rules({0, me.config.backoff});
+  me.table.set_rules({0, me.config.backoff, me.config.exact_visibility});
   me.stored_leases->start(stored);
   me.opened_with_deliveries = me.table.fresh() > Offset(0) || me.table.acked_ahead() > 0;
 }

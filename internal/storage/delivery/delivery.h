@@ -73,6 +73,7 @@ struct DeliveryConfig {
   std::function<bool()> is_in_service;
   Event* service_began = nullptr;  // notified when that may have become true; required with it
   Backoff backoff;                 // until set_retry_rules() is called
+  bool exact_visibility = false;   // likewise
   // Gets the end of the highest stored ack after each write of the acks. May be empty.
   std::function<void(Offset)> on_acks_stored;
   std::shared_ptr<PaddingBudget> padding;       // for the journals; may be null

@@ -46,6 +46,7 @@ struct LeaseCaps {
 struct RetryRules {
   std::uint32_t deliveries_max = 0;  // 0: no limit
   Backoff backoff = {};
+  bool exact_visibility = false;  // only a nack gets the backoff
   friend bool operator==(const RetryRules&, const RetryRules&) = default;
 };
 

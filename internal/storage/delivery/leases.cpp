@@ -497,8 +497,9 @@ void LeaseTable::give_back(Leases::iterator it, Nanos at, std::optional<Nanos> d
   holders_.count(at, marks.holder, ran_out ? Holders::Ending::expiry : Holders::Ending::nack);
   const std::uint32_t deliveries =
       consumer ? it->second.deliveries - (excused ? 1 : 0) : stored_deliveries(offset);
+  const bool backs_off = !excused && !(ran_out && rules_.exact_visibility);
   const Nanos wait =
-      delay.value_or(std::chrono::milliseconds(excused ? 0 : rules_.backoff.after(deliveries)));
+      delay.value_or(std::chrono::milliseconds(backs_off ? rules_.backoff.after(deliveries) : 0));
   erase_lease(it);
   put_back(offset, deliveries,
            consumer && wait > Nanos(0) ? std::optional(at + wait) : std::nullopt,

@@ -5,6 +5,7 @@
 
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/core/model/disks/disk_space.h"
+#include "internal/core/model/topics/exact_visibility.h"
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/datadir/new_partition.h"
 #include "internal/storage/deduplication/deduplicator.h"
@@ -651,6 +652,7 @@ delivery::DeliveryConfig Partitions::delivery_config(const OpenPartition& opened
     config.visibility =
         std::min(std::chrono::milliseconds(topic->topic.visibility_timeout_ms), kVisibilityMax);
     config.backoff = topic->topic.backoff();
+    config.exact_visibility = has_exact_visibility(topic->topic);
   }
   config.is_in_service = [this, id, incarnation = row.incarnation] {
     return in_service_ && (!options_.is_confirmed || options_.is_confirmed(id, incarnation));

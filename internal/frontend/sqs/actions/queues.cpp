@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/topic_rules.h"
+#include "internal/core/model/topics/exact_visibility.h"
 #include "internal/frontend/api/topics/settings.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "internal/frontend/sqs/actions/actions.h"
@@ -101,6 +102,11 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
   spec.fair = !spec.ordering.ordered;
   raise_delivery_limits(spec);
   if (link.max_deliveries > 0u) spec.retries = std::move(link);
+  // At an earlier level, an owner may add the backoff to each visibility timeout.
+  if (call.context.broker.view()->feature_level >= kExactVisibilityLevel) {
+    api::add_default_backoff(spec.retries);
+    spec.annotations.push_back({std::string(kExactVisibility), "true"});
+  }
   NARAD_TRY(const TextMap tags, call.parameters.text_map("tags"));
   NARAD_TRY(const std::vector<Annotation> tagged, tag_annotations(tags, {}));
   spec.annotations.insert(spec.annotations.begin(), tagged.begin(), tagged.end());

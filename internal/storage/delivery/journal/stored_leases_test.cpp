@@ -328,6 +328,20 @@ TEST_F(LastingLeases, ResumedLeaseRunsOutBeforeAnyCall_ItsBackoffApplies) {
   EXPECT_EQ(offsets(1), Numbers{0});
 }
 
+TEST_F(LastingLeases, ExactVisibility_OnlyANackGetsTheBackoff) {
+  config.backoff = {600'000};
+  config.exact_visibility = true;
+  begin(1);
+  (void)one();
+  restart();
+  world.advance(1min);
+  EXPECT_EQ(delivery->nack(one()), SettleStatus::done);
+  world.advance(9min);
+  EXPECT_EQ(offsets(1), Numbers{});
+  world.advance(2min);
+  EXPECT_EQ(offsets(1), Numbers{0});
+}
+
 TEST_F(LastingLeases, LateExtendOfALeaseThatFollowsAReschedule_SurvivesACrash) {
   begin(2);
   change(0, 0ms);
