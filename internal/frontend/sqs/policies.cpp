@@ -105,11 +105,20 @@ Result<void> check_access_policy(std::string_view text) {
     return fault(Fault::invalid_attribute_value,
                  "Invalid value for the parameter Policy: it is not a JSON object.");
   }
-  for (const json::Value statement : statements_of(*policy)) {
-    if (json::get<std::string_view>(statement, "Effect") == "Deny") continue;
+  // A misspelled `Statement` would hide its statements from the next check.
+  for (std::size_t i = 0; i < policy->root().size(); ++i) {
+    const auto [name, value] = policy->root().member(i);
+    if (name == "Version" || name == "Id" || name == "Statement") continue;
     return fault(Fault::invalid_attribute_value,
-                 "Invalid value for the parameter Policy: Narad does not support a Policy that "
-                 "grants access. Give the user a grant with narad user grant.");
+                 "Invalid value for the parameter Policy: it may have only Version, Id and "
+                 "Statement.");
+  }
+  for (const json::Value statement : statements_of(*policy)) {
+    if (json::get<std::string_view>(statement, "Effect") == "Allow") continue;
+    return fault(Fault::invalid_attribute_value,
+                 "Invalid value for the parameter Policy: Narad does not enforce policies, so the "
+                 "Effect of each statement must be Allow. Leave out the others, and limit access "
+                 "with narad user grant.");
   }
   return ok();
 }

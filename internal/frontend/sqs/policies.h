@@ -22,7 +22,7 @@ std::string with_count_as_number(std::string redrive_policy);
 // if the policy is invalid.
 Result<bool> allows_source(std::string_view redrive_allow_policy, std::string_view source);
 
-// Fails unless the text is an access policy whose statements all deny.
+// Fails unless the text is an access policy whose statements all allow.
 Result<void> check_access_policy(std::string_view text);
 // Returns the policy without the statement whose Sid is `label`, an empty text if no other is left,
 // or nullopt if there is no such statement.

@@ -72,6 +72,20 @@ Error unknown_attribute(std::string_view name) {
                    is_fifo_attribute(name) ? " It is only for FIFO queues." : ""));
 }
 
+bool is_true(std::string_view text) { return http::equal_ignoring_case(text, "true"); }
+
+// Fails if the value promises a protection that Narad does not give. Release 0.15.0 stored such
+// values.
+Result<void> check_promise(std::string_view name, std::string_view value) {
+  if (value.empty()) return ok();
+  if (name == "Policy") return check_access_policy(value);
+  if (name != "KmsMasterKeyId" && (name != "SqsManagedSseEnabled" || !is_true(value))) return ok();
+  return fault(Fault::invalid_attribute_value,
+               cat("Invalid value for the parameter ", name,
+                   ": Narad does not encrypt the messages that it stores. Leave out the attribute, "
+                   "and encrypt the disks."));
+}
+
 Result<void> check_stored(const StoredAttribute& attribute, const std::string& value) {
   const std::string_view name = attribute.name;
   if (value.size() > kAttributeBytesMax) {
@@ -81,12 +95,10 @@ Result<void> check_stored(const StoredAttribute& attribute, const std::string& v
     NARAD_TRY(attribute_number(name, value, *attribute.range));
   } else if (name == "SqsManagedSseEnabled") {
     NARAD_TRY(attribute_flag(name, value));
-  } else if (name == "Policy" && !value.empty()) {
-    return check_access_policy(value);
   } else if (name == "RedriveAllowPolicy" && !value.empty()) {
     NARAD_TRY(allows_source(value, ""));
   }
-  return ok();
+  return check_promise(name, value);
 }
 
 Result<void> add_to_patch(metastore::TopicPatch& patch, const std::string& name,
@@ -160,31 +172,6 @@ bool is_redrive_policy_of(const Topic& topic, std::string_view text) {
   return policy && policy.value() == RedrivePolicy{topic.dead_letter_topic, topic.max_deliveries};
 }
 
-bool is_true(const TextMap& attributes, std::string_view name) {
-  const auto found = attributes.find(name);
-  return found != attributes.end() && http::equal_ignoring_case(found->second, "true");
-}
-
-// Turning one kind on turns the other off. The reuse period goes with its key.
-Result<void> keep_one_encryption(const TextMap& attributes, AnnotationPatch& patch) {
-  const auto key = attributes.find("KmsMasterKeyId");
-  const bool names_key = key != attributes.end();
-  const bool by_key = names_key && !key->second.empty();
-  const bool managed = is_true(attributes, "SqsManagedSseEnabled");
-  if (by_key && managed) {
-    return fault(Fault::invalid_attribute_name,
-                 "You can use one type of server-side encryption (SSE) at one time. You can either "
-                 "enable KMS SSE or SQS SSE.");
-  }
-  const auto unset = [&](std::string_view name) {
-    if (!attributes.contains(name)) patch.removed.push_back(cat(kAttributePrefix, name));
-  };
-  if (by_key) unset("SqsManagedSseEnabled");
-  if (managed) unset("KmsMasterKeyId");
-  if (managed || (names_key && !by_key)) unset(kReusePeriod);
-  return ok();
-}
-
 std::size_t characters_in(std::string_view utf8) {
   return static_cast<std::size_t>(
       std::ranges::count_if(utf8, [](char c) { return (c & 0xc0) != 0x80; }));
@@ -194,9 +181,9 @@ std::size_t characters_in(std::string_view utf8) {
 
 Result<Topic> blank_queue(std::string_view name, const TextMap& attributes) {
   constexpr std::string_view kSuffix = ".fifo";
-  const bool fifo = is_true(attributes, "FifoQueue");
+  bool fifo = false;
   if (const auto given = attributes.find("FifoQueue"); given != attributes.end()) {
-    NARAD_TRY(attribute_flag(given->first, given->second));
+    NARAD_TRY(fifo, attribute_flag(given->first, given->second));
   }
   if (fifo != name.ends_with(kSuffix)) {
     return invalid_parameter(
@@ -224,7 +211,6 @@ Result<metastore::TopicPatch> patch_for_attributes(const Topic& queue, const Tex
   if (queue.ordering.ordered) {
     NARAD_TRY(check_scope(queue, attributes, patch.ordering));
   }
-  NARAD_TRY(keep_one_encryption(attributes, patch.annotations));
   if (attributes.empty()) return patch;
   patch.annotations.set.push_back(
       {cat(kAttributePrefix, "LastModifiedTimestamp"), cat(now.value() / 1000)});
@@ -260,15 +246,13 @@ TextMap attributes_of(const Topic& topic, std::string_view region) {
               {"VisibilityTimeout", cat(topic.visibility_timeout_ms / 1000)},
               {"MessageRetentionPeriod", cat(topic.retention_ms / 1000)}};
   for (const StoredAttribute& attribute : kStoredAttributes) {
-    const std::string_view value = stored_attribute(topic, attribute.name);
+    std::string_view value = stored_attribute(topic, attribute.name);
+    if (!check_promise(attribute.name, value)) value = attribute.initial;
     if (!value.empty()) out.emplace(attribute.name, value);
   }
-  if (out.contains("KmsMasterKeyId")) {
-    out.emplace(kReusePeriod, kUsualReusePeriod);
-    out["SqsManagedSseEnabled"] = "false";  // an earlier release may have stored both
-  } else if (stored_attribute(topic, kReusePeriod) == kUsualReusePeriod) {
+  // Tools send this value unasked, and do not expect it back from a queue without a key.
+  if (stored_attribute(topic, kReusePeriod) == kUsualReusePeriod)
     out.erase(std::string(kReusePeriod));
-  }
   if (topic.ordering.ordered) {
     const std::string_view limit = stored_attribute(topic, "FifoThroughputLimit");
     out["FifoQueue"] = "true";
@@ -320,7 +304,7 @@ std::int64_t stored_number(const Topic& topic, std::string_view name) {
 }
 
 bool stored_flag(const Topic& topic, std::string_view name) {
-  return http::equal_ignoring_case(stored_attribute(topic, name), "true");
+  return is_true(stored_attribute(topic, name));
 }
 
 TextMap tags_of(const Topic& topic) {

@@ -24,7 +24,8 @@ Result<metastore::TopicPatch> patch_for_attributes(const Topic& queue, const Tex
 // Returns why an attribute in a file of definitions would have no effect on `topic`, or a bad one.
 Result<void> check_imported_attribute(const Topic& topic, const std::string& name,
                                       const std::string& value);
-// Returns the attributes that the queue has, without the counts of its messages.
+// Returns the attributes that the queue has, without the counts of its messages. A stored
+// encryption attribute or denying policy is left out, because it has no effect.
 TextMap attributes_of(const Topic& topic, std::string_view region);
 // Returns the first of the attributes that the queue does not have with that value. REQUIRES:
 // patch_for_attributes() accepts them.

@@ -50,10 +50,9 @@ TEST(SqsAttributes, EachThatIsSet_ReadsBackEqual) {
                       {"DelaySeconds", "900"},
                       {"MaximumMessageSize", "1024"},
                       {"ReceiveMessageWaitTimeSeconds", "20"},
-                      {"KmsMasterKeyId", "alias/k"},
                       {"KmsDataKeyReusePeriodSeconds", "60"},
                       {"SqsManagedSseEnabled", "false"},
-                      {"Policy", R"({"Statement": {"Effect": "Deny"}})"},
+                      {"Policy", R"({"Statement": {"Effect": "Allow"}})"},
                       {"RedriveAllowPolicy", R"({"redrivePermission": "denyAll"})"},
                       {"RedrivePolicy", kToDead}};
   const Topic topic = with_attributes({}, given).value();
@@ -94,6 +93,10 @@ TEST(SqsAttributes, WhatNaradWouldNotHonour_IsRefusedByName) {
       {"QueueArn", "x", "InvalidAttributeName"},
       {"Policy", R"({"Statement":[{"Effect":"Deny"},{"Effect":"Allow"}]})",
        "InvalidAttributeValue"},
+      {"Policy", R"({"statement":[{"Effect":"Deny"}]})", "InvalidAttributeValue"},
+      {"Policy", R"({"Statement":["Deny"]})", "InvalidAttributeValue"},
+      {"KmsMasterKeyId", "alias/k", "InvalidAttributeValue"},
+      {"SqsManagedSseEnabled", "True", "InvalidAttributeValue"},
       {"VisibilityTimeout", "43201", "InvalidAttributeValue"},
       {"MessageRetentionPeriod", "59", "InvalidAttributeValue"},
       {"SqsManagedSseEnabled", "yes", "InvalidAttributeValue"},
@@ -102,9 +105,6 @@ TEST(SqsAttributes, WhatNaradWouldNotHonour_IsRefusedByName) {
   for (const auto& [name, value, code] : refused) {
     EXPECT_EQ(code_of(with_attributes({}, {{name, value}})), code) << name;
   }
-  EXPECT_EQ(
-      code_of(with_attributes({}, {{"KmsMasterKeyId", "k"}, {"SqsManagedSseEnabled", "true"}})),
-      "InvalidAttributeName");
 }
 
 TEST(SqsFifo, NameAndAttribute_MustAgree) {
@@ -117,19 +117,19 @@ TEST(SqsFifo, NameAndAttribute_MustAgree) {
   EXPECT_EQ(code_of(blank_queue("q.fifo", {})), "InvalidParameterValue");
 }
 
-TEST(SqsEncryption, OneKind_ReplacesTheOther) {
-  Topic queue = with_attributes({}, {{"SqsManagedSseEnabled", "true"}}).value();
-  queue = with_attributes(queue, {{"KmsMasterKeyId", "k"}, {"KmsDataKeyReusePeriodSeconds", "900"}})
-              .value();
-  EXPECT_FALSE(stored_flag(queue, "SqsManagedSseEnabled"));
-  for (const TextMap& change :
-       {TextMap{{"SqsManagedSseEnabled", "true"}}, TextMap{{"KmsMasterKeyId", ""}},
-        TextMap{{"KmsMasterKeyId", ""}, {"KmsDataKeyReusePeriodSeconds", "300"}}}) {
-    const Topic changed = with_attributes(queue, change).value();
-    EXPECT_EQ(attributes_of(changed, "r").count("KmsMasterKeyId"), 0u);
-    EXPECT_EQ(attributes_of(changed, "r").count("KmsDataKeyReusePeriodSeconds"), 0u);
-    EXPECT_EQ(first_difference(changed, change), std::nullopt);
-  }
+TEST(SqsAttributes, StoredProtection_IsNotReportedAndCanBeRemoved) {
+  Topic queue;
+  queue.annotations = {{"sqs:KmsMasterKeyId", "k"},
+                       {"sqs:Policy", R"({"Statement":[{"Effect":"Deny"}]})"},
+                       {"sqs:SqsManagedSseEnabled", "true"}};
+  EXPECT_EQ(attributes_of(queue, "r"), attributes_of(Topic(), "r"));
+  for (const auto& [name, value] : queue.annotations)
+    EXPECT_FALSE(check_imported_attribute(queue, name.substr(4), value)) << name;
+  EXPECT_EQ(code_of(with_attributes(queue, {{"DelaySeconds", "1"}})), "ok");
+
+  const TextMap off{{"KmsMasterKeyId", ""}, {"Policy", ""}, {"SqsManagedSseEnabled", "false"}};
+  const Topic cleared = with_attributes(queue, off).value();
+  for (const auto& [name, value] : off) EXPECT_EQ(stored_attribute(cleared, name), value);
 }
 
 TEST(UnboundSources, FollowChangesAmongManyTopics) {

@@ -347,9 +347,9 @@ void check_queue(const QueueFacts& q, Collector& out) {
   }
   if (!q.ineffective_attributes.empty()) {
     out.add({warning, "queue_not_protected",
-             "SQS queues have a Policy or an encryption attribute, which Narad does not enforce.",
-             "Limit access with grants, and encrypt the disks. Then remove the attribute with "
-             "SetQueueAttributes, or ignore this check."},
+             "SQS queues have a denying Policy or an encryption attribute, which has no effect.",
+             "Limit access with grants, and encrypt the disks. Then use SetQueueAttributes to set "
+             "Policy and KmsMasterKeyId to an empty text, and SqsManagedSseEnabled to false."},
             cat(q.topic, ": ", q.ineffective_attributes));
   }
   if (!q.parent_link.empty()) {

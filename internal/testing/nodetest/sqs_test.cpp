@@ -129,6 +129,44 @@ class SqsCluster : public Cluster {
   sim::Machine client_{sim, net, 3, "client"};
 };
 
+TEST(SqsNodes, NewQueue_DelaysANativeNackButNoVisibilityTimeout) {
+  SqsCluster c;
+  ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");
+  ASSERT_EQ(c.sqs(1, "SendMessage", R"("MessageBody":"job")").code(), "ok");
+  c.sim.run_for(2s);
+  const auto receive = [&] {
+    return c.sqs(2, "ReceiveMessage", R"("VisibilityTimeout":1)")["Body"];
+  };
+  for (int delivery = 1; delivery <= 4; ++delivery) {
+    ASSERT_EQ(receive(), "job") << delivery;
+    c.sim.run_for(1200ms);
+  }
+  const std::string handle =
+      c.native(3, http::Method::get, "/v1/topics/q/consume?wait=1s")["receipt_handle"];
+  ASSERT_EQ(
+      c.native(3, http::Method::post, "/v1/topics/q/ack?mode=nack&receipt_handle=" + handle).status,
+      204);
+  c.sim.run_for(14s);  // the fifth failure waits for 16 seconds
+  EXPECT_EQ(receive(), "");
+  c.sim.run_for(3s);
+  EXPECT_EQ(receive(), "job");
+}
+
+TEST(SqsNodes, KeyThatAnEarlierReleaseStored_IsShownByTheDoctorAndNotBySqs) {
+  SqsCluster c;
+  ASSERT_EQ(c.sqs(1, "CreateQueue").code(), "ok");
+  metastore::TopicPatch patch;
+  patch.annotations.set = {{"sqs:KmsMasterKeyId", "alias/k"},
+                           {"sqs:Policy", R"({"Statement":{"Effect":"Allow"}})"}};
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic("q", std::move(patch))));
+  c.sim.run_for(2s);
+  EXPECT_EQ(
+      c.sqs(1, "GetQueueAttributes", R"("AttributeNames":["KmsMasterKeyId"])").body.find("Kms"),
+      std::string::npos);
+  EXPECT_THAT(c.native(1, http::Method::get, "/v1/cluster/findings").body,
+              HasSubstr(R"("q: KmsMasterKeyId")"));
+}
+
 TEST(SqsNodes, FullTopic_RefusesEveryWayToProduceUntilThereIsRoom) {
   SqsCluster c;
   const auto post = [&](std::string_view path, std::string body) {

@@ -9,19 +9,21 @@
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
-#include "pkg/http/ascii.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
 namespace {
 
-// The SQS endpoint stores these attributes of a queue, so that tools can set them.
-std::string ineffective_attributes_of(const Topic& topic) {
+// Returns the stored attributes that promise a protection, which the SQS endpoint would refuse now.
+std::string ineffective_attributes_of(const Options& options, const Topic& topic) {
   std::string names;
+  if (options.check_queue_attribute == nullptr) return names;
   for (const auto& [name, value] : topic.annotations) {
-    if (name == "sqs:Policy" || name == "sqs:KmsMasterKeyId" ||
-        (name == "sqs:SqsManagedSseEnabled" && http::equal_ignoring_case(value, "true")))
-      names += cat(names.empty() ? "" : ", ", name.substr(name.find(':') + 1));
+    if (name != "sqs:Policy" && name != "sqs:KmsMasterKeyId" && name != "sqs:SqsManagedSseEnabled")
+      continue;
+    const std::string attribute = name.substr(name.find(':') + 1);
+    if (!options.check_queue_attribute(topic, attribute, value))
+      names += cat(names.empty() ? "" : ", ", attribute);
   }
   return names;
 }
@@ -134,7 +136,7 @@ Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context) {
       messages::TopicBacklog& backlog = summary.topics[i];
       findings::QueueFacts& facts =
           all.emplace_back(risks_of(*view, topic, backlog, context.env.clock.wall_millis()));
-      facts.ineffective_attributes = ineffective_attributes_of(topic);
+      facts.ineffective_attributes = ineffective_attributes_of(context.options, topic);
       facts.unattended = summary.has_all_consumers && is_unattended(topic, backlog) &&
                          !dead_letters.contains(topic.incarnation);
       facts.held = backlog.held;

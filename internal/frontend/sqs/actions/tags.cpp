@@ -35,7 +35,7 @@ Task<Reply> add_permission(Call&) {
 
 Task<Reply> remove_permission(Call& call) {
   NARAD_CO_TRY(const std::string_view label, call.parameters.required_text("Label"));
-  const auto rest = without_statement(stored_attribute(call.topic(), "Policy"), label);
+  const auto rest = without_statement(attributes_of(call.topic(), call.region)["Policy"], label);
   if (!rest) co_return invalid_parameter("Label", label, "can't find label on existing policy");
   const UnixMillis now = call.context.env.clock.wall_millis();
   NARAD_CO_TRY(auto patch, patch_for_attributes(call.topic(), {{"Policy", *rest}}, now));

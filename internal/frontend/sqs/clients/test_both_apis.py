@@ -56,9 +56,7 @@ def test_native_topic_is_a_queue_whose_schema_applies(node, sqs):
         sqs.send_message(QueueUrl=url, MessageBody="{}")
 
 
-def test_doctor_names_the_attributes_that_protect_nothing(node, sqs):
-    policy = '{"Statement":[{"Effect":"Deny"}]}'
-    queue = Queue(sqs, Policy=policy, KmsMasterKeyId="alias/mine")
+def test_doctor_accepts_a_policy_that_only_allows(node, sqs):
+    Queue(sqs, Policy='{"Statement":[{"Effect":"Allow"}]}', SqsManagedSseEnabled="false")
     findings = node.call("GET", "/v1/cluster/findings")["findings"]
-    affected = next(finding["affected"] for finding in findings if finding["check"] == "queue_not_protected")
-    assert f"{queue.name}: KmsMasterKeyId, Policy" in affected
+    assert "queue_not_protected" not in [finding["check"] for finding in findings]

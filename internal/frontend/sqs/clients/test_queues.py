@@ -92,8 +92,7 @@ def test_number_reads_back_at_both_limits_and_is_refused_beyond_them(sqs, name):
 
 def test_text_attributes_read_back_equal_until_they_are_emptied(sqs, queue):
     attributes = {
-        "KmsMasterKeyId": "alias/orders",
-        "Policy": policy("Deny", "first"),
+        "Policy": policy("Allow", "first"),
         "RedriveAllowPolicy": json.dumps({"redrivePermission": "byQueue", "sourceQueueArns": [queue.arn]}),
         "RedrivePolicy": Queue(sqs).redrive_policy(7),
     }
@@ -104,8 +103,13 @@ def test_text_attributes_read_back_equal_until_they_are_emptied(sqs, queue):
     assert queue.attributes(*attributes) == {}
 
 
-def test_managed_encryption_reads_back_equal(sqs):
-    assert Queue(sqs, SqsManagedSseEnabled="true").attributes("SqsManagedSseEnabled") == {"SqsManagedSseEnabled": "true"}
+def test_protection_that_narad_lacks_is_refused(sqs, queue):
+    for name, value in {"KmsMasterKeyId": "alias/orders", "SqsManagedSseEnabled": "true", "Policy": policy("Deny", "first")}.items():
+        with refused("InvalidAttributeValue", name):
+            Queue(sqs, **{name: value})
+        with refused("InvalidAttributeValue", name):
+            queue.set_queue_attributes(Attributes={name: value})
+    assert queue.attributes("KmsMasterKeyId", "SqsManagedSseEnabled", "Policy") == {"SqsManagedSseEnabled": "false"}
 
 
 def test_refused_change_applies_nothing(queue):
@@ -172,18 +176,16 @@ def test_empty_name_is_an_invalid_value(sqs):
         sqs.create_queue(QueueName="")
 
 
-def test_granting_access_is_refused_by_name(queue):
+def test_add_permission_is_refused_by_name(queue):
     with refused(UNSUPPORTED, "AddPermission"):
         queue.add_permission(Label="partner", AWSAccountIds=["123456789012"], Actions=["SendMessage"])
-    with refused("InvalidAttributeValue", "Policy"):
-        queue.set_queue_attributes(Attributes={"Policy": policy("Allow", "partner")})
     assert queue.attributes("Policy") == {}
 
 
 def test_remove_permission_removes_one_statement(sqs):
-    queue = Queue(sqs, Policy=policy("Deny", "first", "second"))
+    queue = Queue(sqs, Policy=policy("Allow", "first", "second"))
     queue.remove_permission(Label="first")
-    assert json.loads(queue.attributes("Policy")["Policy"]) == json.loads(policy("Deny", "second"))
+    assert json.loads(queue.attributes("Policy")["Policy"]) == json.loads(policy("Allow", "second"))
     with refused("InvalidParameterValue", "Label"):
         queue.remove_permission(Label="first")
     queue.remove_permission(Label="second")
