@@ -1,5 +1,6 @@
 // The part of Service that discards the messages that meet some conditions. It has the steps of a
 // purge, but each owner searches its partition page by page.
+#include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
@@ -51,7 +52,7 @@ Task<Result<messages::PurgeReport>> Service::discard(metastore::TopicRowPtr row,
   // This node must know every member, and afterwards every partition that has got a message.
   NARAD_CO_TRY(co_await uses_.broker.catch_up());
   if (!request.dry_run) {
-    NARAD_CO_TRY(check_protection(topic, "discard its messages"));
+    NARAD_CO_TRY(check_protection(topic, metastore::check_protection_of_discarding));
   }
   messages::PurgeReport report = co_await empty_wals(topic, kDiscardWalWait);
   report.messages = 0;

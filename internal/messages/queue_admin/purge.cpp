@@ -158,10 +158,11 @@ Task<Result<std::uint64_t>> Service::purge_partition(const Topic& topic, Partiti
                                     {kPurgeRetryTimeout, AskPolicy::Skip::without_records}, ask);
 }
 
-Result<void> Service::check_protection(const Topic& topic, std::string_view action) const {
-  const metastore::TopicRowPtr now = uses_.metastore.view()->topics.get(topic.name);
-  if (!now || now->topic.incarnation != topic.incarnation) return no_such_topic();
-  return metastore::check_unprotected(now->topic, action);
+Result<void> Service::check_protection(const Topic& topic, ProtectionRule rule) const {
+  const metastore::ViewPtr view = uses_.metastore.view();
+  const metastore::TopicRow* now = view->topics.find(topic.name);
+  if (now == nullptr || now->topic.incarnation != topic.incarnation) return no_such_topic();
+  return rule(*view, now->topic);
 }
 
 Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
@@ -170,7 +171,7 @@ Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
   // This node must know every member, and afterwards every partition that has got a message.
   NARAD_CO_TRY(co_await uses_.broker.catch_up());
   if (!request.dry_run) {
-    NARAD_CO_TRY(check_protection(topic, "purge it"));
+    NARAD_CO_TRY(check_protection(topic, metastore::check_protection_of_purge));
   }
   messages::PurgeReport report = co_await count_backlog(topic);
   const bool refuses = !request.dry_run && !request.partial;

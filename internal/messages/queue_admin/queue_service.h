@@ -121,8 +121,9 @@ class Service final : public messages::Queues {
   Task<bool> discard_in(const Topic& topic, wire::DiscardCall call, messages::PurgeReport& report);
 
   // These are in purge.cpp.
+  using ProtectionRule = Result<void> (*)(const metastore::State&, const Topic&);
   // Checks the topic as it is now. Call it after a barrier.
-  Result<void> check_protection(const Topic& topic, std::string_view action) const;
+  Result<void> check_protection(const Topic& topic, ProtectionRule rule) const;
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
   // Counts the messages that the WALs still hold after `wait`, and notes the nodes that hold any.
   Task<messages::PurgeReport> empty_wals(const Topic& topic, std::chrono::milliseconds wait,

@@ -257,6 +257,20 @@ TEST_F(WorkQueue, PurgeOfADelayChild_DropsWhatWaitsInTheParentAndNothingElse) {
   EXPECT_EQ(consume_all(c, 1, parent).size(), 4u);
 }
 
+TEST_F(WorkQueue, PurgeOfADelayChild_IsRefusedWhileItsMessagesAreAProtectedBacklog) {
+  begin(3);
+  const Topic later = create_child("later", 60'000);
+  const Topic plain = create_child("plain");
+  set(parent, &metastore::TopicPatch::fanout_only, true);
+  set(parent, &metastore::TopicPatch::is_protected, true);
+  accept(parent, 3);
+  EXPECT_TRUE(c.on(1, queues().purge(row_of(later), {})).error().has(reasons::kTopicProtected));
+  EXPECT_EQ(c.on(1, queues().purge(row_of(later), {.dry_run = true})).value().messages, 3u);
+  EXPECT_TRUE(c.on(1, queues().purge(row_of(plain), {})));
+  c.sim.run_for(90s);
+  EXPECT_EQ(consume_all(c, 1, later).size(), 3u);
+}
+
 TEST_F(WorkQueue, ShortBatch_FillsUpFromOtherOwners) {
   begin(3, 3);
   for (std::uint32_t p = 0; p < 3; ++p) accept(parent, 2, {}, p);

@@ -172,6 +172,10 @@ CommandResult run(State& state, RaftIndex index, const AttachChild& c) {
       return refuse(ResultCode::conflict, cat("the link of ", c.name, " has changed meanwhile"));
     }
     if (c.link.delay_ms != old->topic.fanout_delay_ms) return invalid("the delay cannot change");
+    if (!earlier_levels::skips_ignore_protection(state)) {
+      const auto allowed = check_protection_of_skipping(state, old->topic);
+      if (!allowed) return refuse(allowed.error());
+    }
     if (auto refusal = refuse_offsets(*parent, c.link)) return std::move(*refusal);
     Topic unchanged = parent->topic;
     TopicRow child = *old;

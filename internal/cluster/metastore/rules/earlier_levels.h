@@ -1,5 +1,5 @@
 #pragma once
-// The rules of apply() that differ below kOldestServedLevel. Pure, and private to apply().
+// The rules of apply() that differ at earlier feature levels. Pure, and private to apply().
 //
 // Never change or remove one. Every Raft log begins at kBaseFeatureLevel, and a log of an earlier
 // release has entries of that level and of later ones. A node that replays them must reach the same
@@ -33,6 +33,8 @@ inline bool remote_logs_need_records(const State& state) { return state.feature_
 inline bool attach_offsets_are_forgotten(const State& state) { return state.feature_level < 13; }
 // An AttachChild that repeats its epoch does not replace lost attach offsets.
 inline bool attach_offsets_stay_lost(const State& state) { return state.feature_level < 13; }
+// An AttachChild that replaces a link is not checked against the protection of either topic.
+inline bool skips_ignore_protection(const State& state) { return state.feature_level < 15; }
 
 // These two convert the state when an entry raises its level to `level`.
 

@@ -122,6 +122,23 @@ struct Links {
   std::uint64_t epochs = 0;
 };
 
+TEST(Links, Replacement_IsRefusedFromLevel15IfAProtectedBacklogWaitsInTheLink) {
+  for (const char* name : {"orders", "later"}) {
+    Links l;
+    l.must(l.child("later", 1000));
+    UpdateTopic protect = update(name);
+    protect.is_protected = true;
+    protect.fanout_only = protect.name == "orders";
+    l.must(protect);
+    const AttachChild skip{"later", kIncarnation, l.link("orders", 1000),
+                           l.topic("later").attach_epoch};
+    l.state.feature_level = 15;
+    EXPECT_THAT(l.refusal(skip), HasSubstr(cat("conflict: topic ", name, " is protected")));
+    l.state.feature_level = 14;
+    l.must(skip);
+  }
+}
+
 TEST(Links, AttachAndDetach_ChangeBothTopics) {
   Links c;
   c.must(new_topic("b", 5));
