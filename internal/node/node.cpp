@@ -7,6 +7,7 @@
 #include "internal/cluster/membership/upgrade_wait.h"
 #include "internal/cluster/metastore/rules/features.h"
 #include "internal/messages/broker/partition_sizes.h"
+#include "internal/messages/fanout/delayed_copies.h"
 #include "internal/node/cluster_options.h"
 #include "internal/node/http_options.h"
 #include "internal/node/lone_bootstrap.h"
@@ -411,6 +412,9 @@ Task<Result<void>> Node::Impl::open_parts() {
                               nullptr,    notifier.get(), drain.get()};
   if (plane) parts.remote = &plane->owners();
   parts.read_ranges = fanout->range_reader();
+  parts.check_copies = [this](metastore::TopicRowPtr parent, Topic child) {
+    return fanout::check_delayed_copies(env, *queues, std::move(parent), std::move(child));
+  };
   parts.prepare_tiering = [this] { return store_choice->prepare(); };
   parts.unfit = [this] { return why_unfit(); };
   parts.excluded = [this] { return why_not_for_consumers(); };

@@ -41,6 +41,7 @@ Broker::Broker(Env& env, std::string node_id, Parts parts, std::function<Readine
       unfit_(std::move(parts.unfit)),
       excluded_(std::move(parts.excluded)),
       read_ranges_(std::move(parts.read_ranges)),
+      check_copies_(std::move(parts.check_copies)),
       prepare_tiering_(std::move(parts.prepare_tiering)),
       make_room_(std::move(parts.make_room)),
       on_duplicates_(std::move(parts.on_duplicates)),
@@ -161,15 +162,33 @@ Task<Result<void>> Broker::put_schema(metastore::PutSchema version) {
   return metastore::put_schema(metastore_, std::move(version));
 }
 
+Task<Result<void>> Broker::check_copies(std::string child, std::optional<Topic> new_child,
+                                        metastore::LinkSpec link) {
+  if (link.from != metastore::CopyFrom::earliest || !check_copies_) co_return ok();
+  NARAD_CO_TRY(co_await catch_up());
+  const metastore::TopicRowPtr parent = view()->topics.get(link.parent);
+  const metastore::TopicRowPtr old = view()->topics.get(child);
+  if (!parent || (old != nullptr) == new_child.has_value()) co_return ok();
+  Topic linked = new_child ? std::move(*new_child) : old->topic;
+  if (linked.role != TopicRole::standalone) co_return ok();
+  linked.name = std::move(child);
+  linked.fanout_delay_ms = link.delay_ms;
+  co_return co_await check_copies_(parent, std::move(linked));
+}
+
 Task<Result<Topic>> Broker::create_child(metastore::ChildSpec spec) {
+  Topic child;
+  child.retention_ms = spec.topic.retention_ms;
+  NARAD_CO_TRY(co_await check_copies(spec.topic.name, std::move(child), spec.link));
   NARAD_CO_TRY(co_await prepare_for(spec.topic.local_retention_ms));
   co_return co_await metastore::create_child(env_, metastore_, read_ranges_, std::move(spec));
 }
 
 Task<Result<Topic>> Broker::attach_child(std::string child, Incarnation incarnation,
                                          metastore::LinkSpec link) {
-  return metastore::attach_child(env_, metastore_, read_ranges_, std::move(child), incarnation,
-                                 std::move(link));
+  NARAD_CO_TRY(co_await check_copies(child, std::nullopt, link));
+  co_return co_await metastore::attach_child(env_, metastore_, read_ranges_, std::move(child),
+                                             incarnation, std::move(link));
 }
 
 Task<Result<void>> Broker::detach_child(std::string parent, std::string child) {

@@ -56,6 +56,8 @@ class Broker final : public Interface, public dispatch::CommitTarget {
     std::function<std::string()> excluded = {};
     // Asks the owners of a parent where a new child begins.
     metastore::RangeReader read_ranges = {};
+    // See fanout::check_delayed_copies(). May be empty.
+    std::function<Task<Result<void>>(metastore::TopicRowPtr, Topic child)> check_copies = {};
     // Makes the cluster ready for a tiered topic, or says why it cannot have one. May be empty.
     std::function<Task<Result<void>>()> prepare_tiering = {};
     PossibleDuplicates::Observer on_duplicates = {};
@@ -107,6 +109,10 @@ class Broker final : public Interface, public dispatch::CommitTarget {
 
  private:
   using Messages = std::vector<LeasedMessage>;
+  // Checks the delayed messages that a new link would copy. `new_child` is unset if the child
+  // exists. Leaves every other refusal to the metastore.
+  Task<Result<void>> check_copies(std::string child, std::optional<Topic> new_child,
+                                  metastore::LinkSpec link);
   // Returns the row of that incarnation of the topic, or not_found.
   Result<metastore::TopicRowPtr> row(const std::string& topic, Incarnation incarnation) const;
   // Returns the id of the partition's owner, which may be this node. Errors: not_found (no such
@@ -252,6 +258,7 @@ class Broker final : public Interface, public dispatch::CommitTarget {
   const std::function<std::string()> unfit_;
   const std::function<std::string()> excluded_;
   const metastore::RangeReader read_ranges_;
+  const std::function<Task<Result<void>>(metastore::TopicRowPtr, Topic)> check_copies_;
   const std::function<Task<Result<void>>()> prepare_tiering_;
   std::function<Task<Result<void>>(std::string, Error)> make_room_;
   PossibleDuplicates::Observer on_duplicates_;

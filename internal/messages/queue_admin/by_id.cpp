@@ -3,6 +3,7 @@
 #include <map>
 #include <set>
 
+#include "internal/core/model/queues/delays.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
@@ -33,9 +34,7 @@ Result<void> check_reschedule(const Topic& topic, const PeekedRecord& found, Uni
   // The end of a lease beyond a lowered limit would make the record exhausted.
   const bool is_beyond_limit = topic.max_deliveries != 0 && found.deliveries > topic.max_deliveries;
   if (found.state == MessageState::exhausted || is_beyond_limit) return message_is_exhausted();
-  if (topic.retention_ms == 0 ||
-      due.value() - found.record.commit_time.value() < topic.retention_ms)
-    return ok();
+  if (retention_outlasts(topic, due.value() - found.record.commit_time.value())) return ok();
   return bad_input(cat("retention deletes the message at ",
                        format_rfc3339(found.record.commit_time.plus(topic.retention_ms)),
                        ", before it would be due: shorten the delay, or raise retention_ms"));

@@ -43,6 +43,39 @@ TEST_F(WorkQueue, DelayedMessage_KeepsItsIdAndHeadersAndWaitsAcrossAMoveAndACras
   }
 }
 
+TEST_F(WorkQueue, ChildFromTheEarliest_IsRefusedIfACopyWouldExpireBeforeItIsDue) {
+  begin(3, 2);
+  accept(parent, 1500, delayed_by(1h), 1);
+  accept(parent, 1, delayed_by(5h), 1);
+  metastore::ChildSpec spec{topic_spec("copy", 1), link()};
+  spec.link.from = metastore::CopyFrom::earliest;
+  spec.topic.retention_ms = 4 * 3'600'000;
+  const auto created = c.on(1, c.broker(1).create_child(spec));
+  EXPECT_THAT(created.error().text(), HasSubstr("would delete its copy before that"));
+  EXPECT_EQ(created.error().code(), Errc::conflict);
+
+  const Topic copy = c.on(1, c.broker(1).create_topic(spec.topic)).value();
+  const auto attach = [&] {
+    return c.on(1, c.broker(1).attach_child(copy.name, copy.incarnation, spec.link));
+  };
+  EXPECT_EQ(attach().error().code(), Errc::conflict);
+  spec.link.delay_ms = 2 * 3'600'000;  // the copy waits in the parent for that long
+  EXPECT_TRUE(attach());
+}
+
+TEST_F(WorkQueue, ChildWithAShorterRetention_IsRefusedWhileTheDelaysOfItsParentAreUnknown) {
+  begin(3);
+  accept(parent, 1, delayed_by(5h));
+  c.sim.run_for(1s);
+  c.machine(2).kill(sim::Machine::Kill::power_cut);
+  c.sim.run_for(30s);
+  metastore::ChildSpec spec{topic_spec("copy", 1), link()};
+  spec.link.from = metastore::CopyFrom::earliest;
+  spec.topic.retention_ms = 3'600'000;
+  EXPECT_THAT(c.on(1, c.broker(1).create_child(spec)).error().text(),
+              HasSubstr("may have delayed messages"));
+}
+
 // More of them than a basic history or a listing's JSON holds.
 TEST_F(WorkQueue, ManyDelaysBetweenAcks_SurviveAMoveAndAFailover) {
   constexpr std::uint64_t kPairs = 66'000;

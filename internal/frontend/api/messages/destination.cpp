@@ -2,6 +2,7 @@
 
 #include <set>
 
+#include "internal/core/model/queues/delays.h"
 #include "internal/core/model/queues/key_scan.h"
 #include "internal/frontend/api/messages/new_messages.h"
 #include "internal/messages/interface/backlogs.h"
@@ -94,8 +95,7 @@ Result<void> check_delay(const Context& context, const Destination& to, const Ba
   if (!record.is_delayed()) return ok();
   const auto check = [delay = *record.delay](const Topic& topic,
                                              std::int64_t in_parent_ms) -> Result<void> {
-    const std::int64_t retained_ms = topic.retention_ms + in_parent_ms;
-    if (topic.retention_ms == 0 || delay.count() < retained_ms) return ok();
+    if (retention_outlasts(topic, delay.count() - in_parent_ms)) return ok();
     return bad_input(cat("the delay of ", format_duration(delay),
                          " is not shorter than the retention of ", topic.name, " (",
                          format_duration(std::chrono::milliseconds(topic.retention_ms)),
