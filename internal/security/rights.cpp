@@ -1,8 +1,10 @@
 #include "internal/security/rights.h"
 
 #include <algorithm>
+#include <memory>
 #include <set>
 
+#include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
 namespace narad::security {
@@ -11,6 +13,26 @@ namespace {
 bool has_admin_grant(const std::vector<Grant>& grants) {
   return std::any_of(grants.begin(), grants.end(),
                      [](const Grant& g) { return g.action == GrantAction::admin; });
+}
+
+bool owns(const Caller& caller, const Topic& topic) {
+  return !topic.owner.empty() && topic.owner == name_of(caller);
+}
+
+// Returns the user on whose rights the topic's dead-letter link depends, or "" if there is none.
+std::string_view maker_of_link(const Topic& source) {
+  if (source.dead_letter_incarnation == Incarnation(0)) return {};
+  return source.dead_letter_user.empty() ? source.owner : source.dead_letter_user;
+}
+
+// `maker` is null if that user does not exist.
+LinkStanding standing_with(const metastore::State& state, const Topic& source,
+                           const Caller& maker) {
+  if (maker && may(maker, GrantAction::produce, source.dead_letter_topic) &&
+      check_link_reveals_nothing(state, maker, source.name, source.dead_letter_topic)) {
+    return LinkStanding::good;
+  }
+  return source.dead_letter_user.empty() ? LinkStanding::doubtful : LinkStanding::revoked;
 }
 
 }  // namespace
@@ -34,7 +56,13 @@ bool may(const Caller& caller, GrantAction action, std::string_view topic) {
 
 bool may_manage(const Caller& caller, const Topic* topic) {
   if (topic == nullptr || is_admin(caller)) return true;
-  return !topic->owner.empty() && topic->owner == caller->username;
+  return owns(caller, *topic) && may(caller, GrantAction::create, topic->name);
+}
+
+std::string why_not_manager(const Caller& caller, const Topic& topic) {
+  if (!owns(caller, topic)) return cat("neither owns ", topic.name, " nor has an admin grant");
+  return cat("owns ", topic.name,
+             ", but has no create grant that matches it: ask an admin for that grant");
 }
 
 Result<void> check_link_reveals_nothing(const metastore::State& state, const Caller& caller,
@@ -61,15 +89,32 @@ Result<void> check_link_reveals_nothing(const metastore::State& state, const Cal
 }
 
 LinkStanding link_standing(const metastore::State& state, const Topic& source) {
-  const bool known = !source.dead_letter_user.empty();
-  const std::string& name = known ? source.dead_letter_user : source.owner;
-  if (source.dead_letter_incarnation == Incarnation(0) || name.empty()) return LinkStanding::good;
-  const Caller user = state.users.get(name);
-  if (user && may(user, GrantAction::produce, source.dead_letter_topic) &&
-      check_link_reveals_nothing(state, user, source.name, source.dead_letter_topic)) {
-    return LinkStanding::good;
+  const std::string_view maker = maker_of_link(source);
+  return maker.empty() ? LinkStanding::good : standing_with(state, source, state.users.get(maker));
+}
+
+std::vector<metastore::TopicRowPtr> links_of(const metastore::State& state, std::string_view user) {
+  std::vector<metastore::TopicRowPtr> sources;
+  state.topics.for_each([&](const metastore::TopicRowPtr& row) {
+    if (maker_of_link(row->topic) == user) sources.push_back(row);
+  });
+  return sources;
+}
+
+std::vector<std::string> stopped_links(const metastore::State& state, const User& user) {
+  const Caller maker = std::make_shared<const User>(user);
+  std::vector<std::string> warnings;
+  for (const metastore::TopicRowPtr& row : links_of(state, user.username)) {
+    const Topic& source = row->topic;
+    if (standing_with(state, source, maker) != LinkStanding::revoked) continue;
+    warnings.push_back(
+        cat("the dead letters of ", source.name, " no longer reach ", source.dead_letter_topic,
+            ", because the grants of user ", user.username,
+            ", who linked them, do not allow that: to take the link over, run ",
+            shell_command("narad topic edit", {source.name},
+                          cat("--dead-letter-topic ", shell_quote(source.dead_letter_topic)))));
   }
-  return known ? LinkStanding::revoked : LinkStanding::doubtful;
+  return warnings;
 }
 
 bool reveals_parent(const metastore::State& state, const Topic& child) {

@@ -1,6 +1,8 @@
 #pragma once
 // Authorization rules: which actions a caller's grants and topic ownership allow. Pure functions.
+#include <string>
 #include <string_view>
+#include <vector>
 
 #include "internal/cluster/metastore/state.h"
 #include "internal/core/model/topics/topic.h"
@@ -20,9 +22,12 @@ bool is_admin(const Caller& caller);
 // Returns whether the caller is an admin or has an `action` grant with a pattern that matches
 // `topic`.
 bool may(const Caller& caller, GrantAction action, std::string_view topic);
-// Returns whether the caller may change or delete the topic, as an admin or as its owner. Returns
-// true for a null `topic` (it does not exist), so that the caller gets 404 instead of 403.
+// Returns whether the caller may change or delete the topic: as an admin, or as its owner with a
+// create grant on it. Returns true for a null `topic` (it does not exist), so that the caller gets
+// 404 instead of 403.
 bool may_manage(const Caller& caller, const Topic* topic);
+// Returns the reason, as a sentence without its subject. REQUIRES: may_manage() is false.
+std::string why_not_manager(const Caller& caller, const Topic& topic);
 // Returns forbidden if a link that carries messages from one topic to another would let the caller
 // read what it may not consume: in that topic, or in one that it passes messages on to.
 Result<void> check_link_reveals_nothing(const metastore::State& state, const Caller& caller,
@@ -35,6 +40,10 @@ enum class LinkStanding : std::uint8_t {
   doubtful,  // its maker is not known, and the topic's owner may not have it
 };
 LinkStanding link_standing(const metastore::State& state, const Topic& source);
+// Returns the topics whose dead-letter links depend on the user's rights, in the order of names.
+std::vector<metastore::TopicRowPtr> links_of(const metastore::State& state, std::string_view user);
+// Returns a warning for each link that is not used while its maker has the grants of `user`.
+std::vector<std::string> stopped_links(const metastore::State& state, const User& user);
 // Returns whether the owner of a child can read through it what it may not consume in the parent.
 bool reveals_parent(const metastore::State& state, const Topic& child);
 

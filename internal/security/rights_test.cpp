@@ -74,6 +74,19 @@ TEST(Rights, Owner_ManagesHisTopicOnly) {
   EXPECT_TRUE(may_manage(caller, nullptr)) << "the 404 is to show";
 }
 
+TEST(Rights, OwnerWithoutACreateGrantOnItsTopic_DoesNotManageIt) {
+  Topic topic;
+  topic.name = "orders";
+  topic.owner = "svc";
+  EXPECT_TRUE(may_manage(user_with({{GrantAction::create, {"ord*"}}}), &topic));
+  for (const Caller& caller :
+       {user_with({}), user_with({{GrantAction::create, {"mail"}}}),
+        user_with({{GrantAction::produce, {"*"}}, {GrantAction::consume, {"*"}}})}) {
+    EXPECT_FALSE(may_manage(caller, &topic));
+    EXPECT_TRUE(why_not_manager(caller, topic).starts_with("owns orders, but has no create grant"));
+  }
+}
+
 TEST(Rights, AdminGrants_AreHandedOutByRootOnly) {
   const std::vector<Grant> scoped{{GrantAction::create, {"*"}}};
   const std::vector<Grant> admin{{GrantAction::create, {"*"}}, {GrantAction::admin, {}}};

@@ -111,10 +111,11 @@ std::string encode_component(std::string_view text) {
   static constexpr char kHex[] = "0123456789ABCDEF";
   std::string out;
   out.reserve(text.size());
+  const bool is_dot_segment = text == "." || text == "..";
   for (const char c : text) {
     const bool plain = (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
                        c == '-' || c == '.' || c == '_' || c == '~';
-    if (plain) {
+    if (plain && !is_dot_segment) {
       out += c;
     } else {
       const auto byte = static_cast<unsigned char>(c);

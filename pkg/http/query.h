@@ -36,6 +36,7 @@ class Query {
 std::optional<std::string> decode_path(std::string_view text);
 std::optional<std::string> decode_query(std::string_view text);
 // Percent-encodes everything except letters, digits and "-._~", for use in a path segment or query.
+// The dots of "." and ".." are encoded too, because those segments would lead to another path.
 std::string encode_component(std::string_view text);
 
 }  // namespace narad::http

@@ -71,6 +71,8 @@ TEST(EncodeComponent, EveryByte_ComesBack) {
   EXPECT_EQ(decode_path(encoded), all);
   EXPECT_EQ(encode_component("2:0:17"), "2%3A0%3A17");
   EXPECT_EQ(encode_component("aZ09-._~"), "aZ09-._~");
+  EXPECT_EQ(encode_component("."), "%2E");
+  EXPECT_EQ(encode_component(".."), "%2E%2E");
 }
 
 }  // namespace

@@ -2,12 +2,16 @@
 
 #include "cmd/narad/access/commands.h"
 #include "cmd/narad/common/flags.h"
+#include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/passwords.h"
 #include "cmd/narad/common/session.h"
+#include "cmd/narad/common/view_parts.h"
+#include "pkg/base/quoting.h"
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/http/query.h"
+#include "pkg/json/document.h"
 #include "pkg/json/writer.h"
 
 namespace narad::cli {
@@ -123,13 +127,23 @@ Task<Result<int>> change_password(Session& s) {
 }
 
 Task<Result<int>> grant(Session& s) {
+  if (s.args.list("grant").empty() != s.args.flag("none"))
+    co_return usage(s, "give either the user's new grants with --grant, or --none to remove all");
   json::Writer w;
   w.begin_object();
   NARAD_CO_TRY(write_grants(w, s.args.list("grant")));
   w.end_object();
   std::string body = w.take();
-  co_return co_await print_response(s, client::kOk, Method::put,
-                                    user_path(s.args.operand(0), "/grants"), std::move(body));
+  NARAD_CO_TRY(
+      client::Answer answer,
+      co_await s.client.call(client::kOk, Method::put, user_path(s.args.operand(0), "/grants"),
+                             std::move(body), "application/json"));
+  print_answer(s, answer);
+  const Error unreadable(Errc::unknown_outcome, "the server's response is not a user");
+  NARAD_CO_TRY(const json::Document user, read_object(std::move(answer.body), unreadable));
+  for (const std::string& warning : Fields(user.root()).texts("warnings"))
+    print_err(s.terminal, cat("warning: ", printable(warning, false), "\n"));
+  co_return 0;
 }
 
 Task<Result<int>> list_users(Session& s) {
@@ -141,7 +155,8 @@ Task<Result<int>> remove_user(Session& s) {
   const std::string& user = s.args.operand(0);
   // The list is read first, because the caller may be deleting its own login.
   const auto topics = co_await s.client.all_topics();
-  NARAD_CO_TRY(co_await print_response(s, client::kNoContent, Method::delete_, user_path(user)));
+  constexpr client::Success kWithOrWithoutLinks{200, 204};
+  NARAD_CO_TRY(co_await print_response(s, kWithOrWithoutLinks, Method::delete_, user_path(user)));
   if (!topics) co_return 0;
   std::vector<std::string> owned;
   for (const client::TopicInfo& t : topics.value()) {
@@ -257,7 +272,7 @@ CommandSpec user_group() {
            "name, or a prefix followed by \"*\". The actions are:\n\n"
            "- produce: send messages.\n"
            "- consume: receive and ack messages.\n"
-           "- create: create topics, and change or delete those topics.\n"
+           "- create: create topics, and change or delete those that the user owns.\n"
            "- admin: everything. It takes no patterns, and only the built-in admin user can grant "
            "it.\n\n"
            "For example:\n\n"
@@ -275,9 +290,10 @@ CommandSpec user_group() {
        .operands_min = 1,
        .operands_max = 1,
        .summary = "Replace the grants of a user",
-       .details = "The grants that you give replace all existing ones. Without --grant, the user "
-                  "loses all grants. For the syntax, see narad help user add.",
-       .flags = {grant, kOutput},
+       .details = "The grants that you give replace all existing ones. For the syntax, see narad "
+                  "help user add. A warning names each dead-letter link that the user has made, "
+                  "and that stops with these grants.",
+       .flags = {grant, {"none", 0, boolean, "false", "", "remove all grants"}, kOutput},
        .connects = true,
        .run = user_grant},
       passwd_command(),
@@ -288,6 +304,8 @@ CommandSpec user_group() {
        .operands_min = 1,
        .operands_max = 1,
        .summary = "Delete a user",
+       .details = "The dead-letter links that the user has made pass to you, so that they keep "
+                  "working. The command prints them.",
        .connects = true,
        .run = user_rm},
   };

@@ -189,11 +189,7 @@ void print_data(Session& s, std::string_view body) {
   print_json(s.terminal, body);
 }
 
-Task<Result<int>> print_response(Session& s, client::Success success, http::Method method,
-                                 std::string target, std::string body) {
-  std::string type = body.empty() ? "" : "application/json";
-  NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
-                                                   std::move(body), std::move(type)));
+void print_answer(Session& s, const client::Answer& answer) {
   print_data(s, answer.body);
   if (!answer.unconfirmed_nodes.empty()) {
     print_err(s.terminal,
@@ -201,6 +197,14 @@ Task<Result<int>> print_response(Session& s, client::Success success, http::Meth
                   "access keys as before until they reach the leader again: ",
                   printable(answer.unconfirmed_nodes, false), "\n"));
   }
+}
+
+Task<Result<int>> print_response(Session& s, client::Success success, http::Method method,
+                                 std::string target, std::string body) {
+  std::string type = body.empty() ? "" : "application/json";
+  NARAD_CO_TRY(auto answer, co_await s.client.call(success, method, std::move(target),
+                                                   std::move(body), std::move(type)));
+  print_answer(s, answer);
   co_return 0;
 }
 

@@ -58,7 +58,9 @@ void print_json(Terminal& terminal, std::string_view body);
 // Like print_json(), but prints an outline of `body` if the command was given --output text.
 void print_data(Session& s, std::string_view body);
 
-// Sends one request and prints the response with print_data().
+// Prints the body with print_data(), and warns of nodes that have not confirmed the change.
+void print_answer(Session& s, const client::Answer& answer);
+// Sends one request and prints the response with print_answer().
 Task<Result<int>> print_response(Session& s, client::Success success, http::Method method,
                                  std::string target, std::string body = {});
 

@@ -61,7 +61,7 @@ TEST(ClusterSecurity, UsersChangedThroughAFollower_CountOnEveryNode) {
             200);
   EXPECT_TRUE(everywhere("svc:one", 202));
 
-  ASSERT_EQ(write("PUT", "/v1/users/svc/grants", "{}"), 200);
+  ASSERT_EQ(write("PUT", "/v1/users/svc/grants", R"({"grants":[]})"), 200);
   EXPECT_EQ(produce(follower, "svc:one"), 403) << "at once where it was asked for";
   EXPECT_TRUE(everywhere("svc:one", 403));
   ASSERT_EQ(write("PUT", "/v1/users/svc/password", R"({"new_password":"two"})"), 204);

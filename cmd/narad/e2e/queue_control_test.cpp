@@ -365,6 +365,8 @@ TEST_F(QueueControl, Changes_NeedTheirGrantsAndAreAudited) {
     EXPECT_THAT(consumer.fails({"topic", command, "jobs"}), HasSubstr("http 403"));
   }
   admin_.does({"topic", "edit", "jobs", "--owner", "producer"});
+  EXPECT_THAT(producer.fails({"topic", "pause", "jobs"}), HasSubstr("has no create grant"));
+  admin_.does({"user", "grant", "producer", "--grant", "create:jobs"});
   for (const char* command : {"consumers", "pause"}) producer.does({"topic", command, "jobs"});
 
   const std::string audit = read_text(directory_ / "audit");

@@ -318,7 +318,10 @@ TEST_F(Security, UserCommands_PrintWhatReleaseTwoPrints) {
   ran = narad(broker, {"user", "grant", "svc", "--grant", "admin"}, root);
   EXPECT_EQ(ran.exit.code, 0) << ran.err;
   EXPECT_THAT(ran.out, HasSubstr("      \"action\": \"admin\"\n"));
-  ran = narad(broker, {"-u", "admin", "-p", "first", "user", "grant", "svc"});
+  ran = narad(broker, {"user", "grant", "svc"}, root);
+  EXPECT_EQ(ran.exit.code, 2);
+  EXPECT_THAT(ran.err, HasSubstr("--none to remove all"));
+  ran = narad(broker, {"-u", "admin", "-p", "first", "user", "grant", "svc", "--none"});
   EXPECT_EQ(ran.exit.code, 0) << ran.err;
   EXPECT_THAT(ran.out, Not(HasSubstr("grants")));
   ran = narad(broker, {"user", "ls"}, root);

@@ -161,7 +161,7 @@ struct Guarded : Fixture {
     client.clear();
     add("admin", {}, true);
     add("reader", {{GrantAction::consume, {"ord*"}}});
-    add("owner", {});
+    add("owner", {{GrantAction::create, {"bills"}}});
     add("stranger", {});
     broker.apply(creation("bills", Incarnation(1), "owner"));
     broker.apply(creation("orders", Incarnation(2)));
@@ -174,7 +174,7 @@ struct Guarded : Fixture {
   }
 };
 
-TEST(Guards, ReadingATopic_NeedsAGrantOrOwnership) {
+TEST(Guards, ReadingATopic_NeedsAGrant) {
   Guarded f;
   const std::map<std::string, std::pair<int, int>> bills_and_orders{{"admin", {200, 200}},
                                                                     {"reader", {403, 200}},

@@ -149,9 +149,9 @@ std::optional<http::Response> check_create(const security::Caller& caller, std::
 std::optional<http::Response> check_manage(const security::Caller& caller,
                                            const metastore::State& state, std::string_view topic) {
   const metastore::TopicRow* row = state.topics.find(topic);
-  if (security::may_manage(caller, row != nullptr ? &row->topic : nullptr)) return std::nullopt;
+  if (row == nullptr || security::may_manage(caller, &row->topic)) return std::nullopt;
   return forbidden(
-      cat("user ", security::name_of(caller), " neither owns ", topic, " nor has an admin grant"));
+      cat("user ", security::name_of(caller), ' ', security::why_not_manager(caller, row->topic)));
 }
 
 std::optional<http::Response> check_right(Right right, const http::Request& request,
@@ -181,7 +181,6 @@ std::optional<http::Response> check_right(Right right, const http::Request& requ
 }
 
 bool may_read(const security::Caller& caller, const Topic& topic) {
-  if (security::may_manage(caller, &topic)) return true;
   return std::ranges::any_of(
       kGrantActions, [&](GrantAction action) { return security::may(caller, action, topic.name); });
 }

@@ -73,7 +73,8 @@ TEST(Login, NoOrWrongCredentials_Are401AndRevealNoUserNames) {
 
 TEST(Restore, ProducerWhoDoesNotOwnTheTopic_IsStillChecked) {
   Secured f;
-  for (const char* user : {"owner", "producer"}) f.add(user, {{GrantAction::produce, {"orders"}}});
+  for (const char* user : {"owner", "producer"})
+    f.add(user, {{GrantAction::produce, {"orders"}}, {GrantAction::create, {"orders"}}});
   f.as("admin");
   f.topic("orders", R"(,"schema":{"type":"object"})");
   f.edit_owner("orders", "owner");
@@ -423,7 +424,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
       EmptyBacklogs backlogs;
       Secured f;
       f.serve_backlogs(backlogs);
-      f.add("owner", {});
+      f.add("owner", {{GrantAction::create, {"orders"}}});
       f.owned("owner");
       f.add("deputy", {{GrantAction::admin, {}}});
       f.add("none", {});
@@ -518,7 +519,7 @@ TEST(TopicMadeElsewhere, WhatChangesOrUsesIt_FindsIt) {
 TEST(TopicMadeElsewhere, RightsOnIt_AreCheckedOnceItIsKnown) {
   for (const bool owns : {true, false}) {
     Behind f(owns ? "svc" : "somebody");
-    f.add("svc", {});
+    f.add("svc", {{GrantAction::create, {"orders"}}});
     f.as("svc");
     EXPECT_EQ(f.remove("/v1/topics/orders").status, owns ? 204 : 403);
   }

@@ -194,7 +194,7 @@ TEST(OpenApi, Answers_FitTheirSchemas) {
       R"({"username":"svc","password":"pw","grants":[{"action":"produce","patterns":["a*"]}]})";
   expect_fits("NewUser", user);
   expect_fits("User", f.post("/v1/users", user).body);
-  expect_fits("User", f.put("/v1/users/svc/grants", "{}").body);
+  expect_fits("User", f.put("/v1/users/svc/grants", R"({"grants":[]})").body);
   expect_fits("User", f.get("/v1/users/svc").body);
   expect_fits("Members", f.get("/v1/cluster/members").body);
   expect_fits("Status", f.get("/healthz").body);

@@ -228,6 +228,10 @@ Task<Result<void>> Importer::match_user(const UserDefinition& wanted) {
     metastore::Command command = metastore::SetUserGrants{name, user->changed_at, *wanted.grants,
                                                           context_.env.clock.wall_millis()};
     NARAD_CO_TRY(co_await change_user(std::move(command), cat("set the grants of user ", name)));
+    if (const metastore::UserPtr changed = view()->users.get(name)) {
+      for (std::string& stopped : security::stopped_links(*view(), *changed))
+        report_.notes.push_back(std::move(stopped));
+    }
   }
   user = view()->users.get(name);
   if (user && !wanted.password_hash.empty() && wanted.password_hash != user->password_hash) {

@@ -93,7 +93,7 @@ TEST(RetrySettings, Link_RecordsItsMakerAndMustNotRevealTheSource) {
   };
   EXPECT_EQ(standing(), security::LinkStanding::good);
   f.as("admin");
-  ASSERT_EQ(f.remove("/v1/users/ann").status, 204);
+  ASSERT_EQ(f.put("/v1/users/ann/grants", R"({"grants":[]})").status, 200);
   EXPECT_EQ(standing(), security::LinkStanding::revoked);
   f.broker.edit("jobs").dead_letter_user.clear();  // as an earlier release stored it
   f.broker.store_edit();

@@ -10,12 +10,17 @@
 namespace narad::api {
 namespace {
 
-void write_user(json::Writer& w, const User& user) {
+void write_user(json::Writer& w, const User& user, const std::vector<std::string>& warnings = {}) {
   w.begin_object().member("username", user.username);
   write_grants(w, user.grants);
   if (user.root) w.member("root", true);
   if (user.created_at.value() != 0) w.member("created_at_ms", user.created_at);
   if (user.updated_at.value() != 0) w.member("updated_at_ms", user.updated_at);
+  if (!warnings.empty()) {
+    w.key("warnings").begin_array();
+    for (const std::string& warning : warnings) w.value(warning);
+    w.end_array();
+  }
   w.end_object();
 }
 
@@ -77,9 +82,18 @@ void write_grants(json::Writer& w, const std::vector<Grant>& grants) {
   w.end_array();
 }
 
-std::string user_body(const User& user) {
+std::string user_body(const User& user, const std::vector<std::string>& warnings) {
   json::Writer w;
-  write_user(w, user);
+  write_user(w, user, warnings);
+  return w.take() + "\n";
+}
+
+std::string passed_links_body(const DeadLetterLinks& links) {
+  json::Writer w;
+  w.begin_object().key("dead_letter_links").begin_array();
+  for (const auto& [source, target] : links)
+    w.begin_object().member("topic", source).member("dead_letter_topic", target).end_object();
+  w.end_array().end_object();
   return w.take() + "\n";
 }
 
@@ -100,6 +114,9 @@ Result<security::NewUser> parse_new_user(std::string body) {
   decode_grants(d, grants);
   NARAD_TRY(d.finish());
   NARAD_TRY(validate_username(user.username));
+  // Stored users may have these names, so validate_username() accepts them.
+  if (user.username == "." || user.username == "..")
+    return bad_input(R"(invalid username: a URL cannot name "." or "..", so choose another)");
   NARAD_TRY(check_password("password", user.password));
   NARAD_TRY(user.grants, to_grants(std::move(grants)));
   return user;
@@ -111,6 +128,10 @@ Result<std::vector<Grant>> parse_grants(std::string body) {
   json::Decoder d(document.root());
   decode_grants(d, grants);
   NARAD_TRY(d.finish());
+  const json::Value root = document.root();
+  const auto list = root.is(json::Kind::object) ? root.find("grants") : std::nullopt;
+  if (grants.empty() && (!list || !list->is(json::Kind::array)))
+    return bad_input("grants must be a list: to remove all grants, give an empty one");
   return to_grants(std::move(grants));
 }
 

@@ -1,5 +1,6 @@
 #pragma once
 // JSON request and response bodies of the user routes. Pure functions.
+#include <map>
 #include <optional>
 #include <string>
 #include <vector>
@@ -13,7 +14,11 @@ namespace narad::api {
 // Writes the member "grants", or nothing if there are none.
 void write_grants(json::Writer& w, const std::vector<Grant>& grants);
 // Returns `{"username":…}` and a newline. Never includes the password or its hash.
-std::string user_body(const User& user);
+std::string user_body(const User& user, const std::vector<std::string>& warnings = {});
+// The name of each topic's dead-letter topic.
+using DeadLetterLinks = std::map<std::string, std::string>;
+// Returns the response to the deletion of a user whose links have passed to the caller.
+std::string passed_links_body(const DeadLetterLinks& links);
 // Returns an array of all users in ascending name order, and a newline.
 std::string user_list_body(const metastore::State& state);
 

@@ -4,6 +4,7 @@
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/users/user_changes.h"
 #include "internal/frontend/api/users/user_json.h"
+#include "internal/security/rights.h"
 #include "pkg/base/text.h"
 
 namespace narad::api {
@@ -23,6 +24,32 @@ std::string grants_text(const std::vector<Grant>& grants) {
 http::Response only_root(const security::Caller& caller) {
   return forbidden(cat("user ", security::name_of(caller),
                        " is not root, and only root can assign admin grants"));
+}
+
+// Makes the caller the maker of the user's dead-letter links, and adds them to `passed`.
+// The arguments outlive the task.
+Task<Result<void>> take_over_links(Context& context, const Call& call, const std::string& user,
+                                   DeadLetterLinks& passed) {
+  const std::vector<metastore::TopicRowPtr> sources =
+      security::links_of(*context.broker.view(), user);
+  for (const metastore::TopicRowPtr& listed : sources) {
+    const Topic& source = listed->topic;
+    // Another request may have changed the link while the earlier ones were passed on.
+    const metastore::TopicRowPtr now = context.broker.view()->topics.get(source.name);
+    if (!now || now->topic.dead_letter_incarnation != source.dead_letter_incarnation ||
+        passed.contains(source.name))
+      continue;
+    metastore::TopicPatch patch;
+    patch.retries.dead_letter_topic = source.dead_letter_topic;
+    patch.retries.dead_letter_user = security::name_of(call.caller);
+    const Result<Topic> changed =
+        co_await context.broker.alter_topic(source.name, std::move(patch));
+    if (!changed)
+      co_return changed.error().with_context("taking over the dead-letter link of " + source.name);
+    passed.emplace(source.name, source.dead_letter_topic);
+    call.details.push_back("takes over the dead-letter link of " + source.name);
+  }
+  co_return ok();
 }
 
 }  // namespace
@@ -55,21 +82,35 @@ Task<http::Response> get_user(Context& context, http::Request request) {
 }
 
 Task<http::Response> delete_user(Context& context, http::Request request) {
-  const security::Caller caller = call_of(request).caller;
+  const Call& call = call_of(request);
+  const security::Caller caller = call.caller;
   const std::string name(request.match.param("username"));
+  DeadLetterLinks passed;
   for (int attempt = 1;; ++attempt) {
     const auto found = co_await user_to_change(context, name);
-    if (!found) co_return fail_write(context, call_of(request), "delete user", found.error());
+    if (!found) co_return fail_write(context, call, "delete user", found.error());
     const metastore::UserPtr user = found.value();
     if (user == nullptr) co_return user_not_found();
     if (user->root) co_return forbidden("the root user cannot be deleted");
     if (security::name_of(caller) == name)
       co_return forbidden("users cannot delete their own account");
+    // The links pass first, so that they never stop, and a failed request can be repeated.
+    if (auto taken = co_await take_over_links(context, call, name, passed); !taken)
+      co_return fail_write(context, call, "delete user", taken.error());
     auto deleted = co_await context.security.delete_user(user);
-    if (deleted && user->access_keys.empty()) co_return http::empty_response(204);
-    if (deleted) co_return co_await once_members_know(context, http::empty_response(204));
     if (changed_meanwhile(deleted) && attempt < kTries) continue;
-    co_return fail_write(context, call_of(request), "delete user", deleted.error());
+    if (!deleted) co_return fail_write(context, call, "delete user", deleted.error());
+    // Only now is this node sure to know the links that were made before the deletion.
+    if (auto taken = co_await take_over_links(context, call, name, passed); !taken) {
+      const Error partly(Errc::unknown_outcome,
+                         cat("the user was deleted, but ", taken.error().text(),
+                             "; narad cluster doctor lists the links that have stopped"));
+      co_return fail_operation(context, call, "delete user", partly);
+    }
+    http::Response response = passed.empty() ? http::empty_response(204)
+                                             : http::json_response(200, passed_links_body(passed));
+    if (user->access_keys.empty()) co_return response;
+    co_return co_await once_members_know(context, std::move(response));
   }
 }
 
@@ -91,7 +132,9 @@ Task<http::Response> set_user_grants(Context& context, http::Request request) {
         cat("grants ", grants_text(user->grants), " to ", grants_text(grants.value()))};
     auto changed = co_await context.security.set_grants(user, grants.value());
     if (changed) {
-      http::Response response = http::json_response(200, user_body(changed.value()));
+      const std::vector<std::string> stopped =
+          security::stopped_links(*context.broker.view(), changed.value());
+      http::Response response = http::json_response(200, user_body(changed.value(), stopped));
       if (user->access_keys.empty()) co_return response;
       co_return co_await once_members_know(context, std::move(response));
     }

@@ -1,8 +1,11 @@
 // Tests of the user routes.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "internal/frontend/api/api_for_test.h"
+#include "internal/frontend/api/schema_for_test.h"
 #include "internal/frontend/api/users/user_json.h"
+#include "internal/security/rights.h"
 
 namespace narad::api {
 namespace {
@@ -232,10 +235,84 @@ TEST(SetGrants, ReplacesAllAndMayClear) {
   EXPECT_EQ(response.status, 200);
   EXPECT_NE(response.body.find(R"("grants":[{"action":"produce","patterns":["a"]}])"),
             std::string::npos);
-  for (const char* body : {"{}", R"({"grants":null})", R"({"grants":[]})", "null"}) {
-    EXPECT_EQ(f.put("/v1/users/svc/grants", body).status, 200) << body;
-    EXPECT_TRUE(f.row("svc")->grants.empty());
+  for (const char* body : {"{}", R"({"grants":null})", "null"}) {
+    EXPECT_EQ(f.put("/v1/users/svc/grants", body).status, 400) << body;
+    EXPECT_EQ(f.row("svc")->grants.size(), 1u);
   }
+  EXPECT_EQ(f.put("/v1/users/svc/grants", R"({"grants":[]})").status, 200);
+  EXPECT_TRUE(f.row("svc")->grants.empty());
+}
+
+TEST(DotAsUsername, IsRefused_ButAStoredOneCanBeDeleted) {
+  Users f;
+  for (const char* name : {".", ".."}) {
+    EXPECT_EQ(f.post("/v1/users", cat(R"({"password":"pw","username":")", name, "\"}")).status,
+              400);
+    f.add(name, {});
+    EXPECT_EQ(f.remove("/v1/users/" + http::encode_component(name)).status, 204);
+    EXPECT_EQ(f.row(name), nullptr);
+  }
+}
+
+// "ann" has created "jobs", and has linked it to "dead".
+struct UserWithLink : Users {
+  UserWithLink() {
+    topic("dead");
+    add("ann", {{GrantAction::create, {"*"}}, {GrantAction::produce, {"dead"}}});
+    as("ann");
+    EXPECT_EQ(post("/v1/topics", R"({"name":"jobs","max_deliveries":1,"dead_letter_topic":"dead"})")
+                  .status,
+              201);
+    as("deputy");
+  }
+  Topic jobs() { return broker.view()->topics.find("jobs")->topic; }
+};
+
+TEST(DeleteUser, WithADeadLetterLink_PassesItToTheCaller) {
+  UserWithLink f;
+  const auto response = f.remove("/v1/users/ann");
+  EXPECT_EQ(response.status, 200);
+  EXPECT_EQ(response.body, R"({"dead_letter_links":[{"topic":"jobs","dead_letter_topic":"dead"}]})"
+                           "\n");
+  expect_fits("PassedLinks", response.body);
+  EXPECT_EQ(f.row("ann"), nullptr);
+  EXPECT_EQ(f.jobs().dead_letter_user, "deputy");
+  EXPECT_EQ(security::link_standing(*f.broker.view(), f.jobs()), security::LinkStanding::good);
+}
+
+TEST(DeleteUser, LinkCannotPass_KeepsTheUser) {
+  UserWithLink f;
+  f.broker.refuse_write = Error(Errc::unavailable, "no leader");
+  EXPECT_EQ(f.remove("/v1/users/ann").status, 503);
+  EXPECT_NE(f.row("ann"), nullptr);
+}
+
+TEST(DeleteUser, LinkToADeletedTopic_IsNotBoundToItsSuccessor) {
+  UserWithLink f;
+  ASSERT_EQ(f.remove("/v1/topics/dead").status, 204);
+  f.topic("dead");
+  EXPECT_EQ(f.remove("/v1/users/ann").status, 204);
+  EXPECT_TRUE(f.jobs().dead_letter_topic_deleted());
+}
+
+TEST(SetGrants, ThatStopADeadLetterLink_SaySo) {
+  UserWithLink f;
+  EXPECT_THAT(
+      f.put("/v1/users/ann/grants", R"({"grants":[{"action":"produce","patterns":["d*"]}]})").body,
+      ::testing::Not(::testing::HasSubstr("warnings")));
+  const auto response = f.put("/v1/users/ann/grants", R"({"grants":[]})");
+  expect_fits("User", response.body);
+  EXPECT_THAT(response.body,
+              ::testing::HasSubstr("narad topic edit jobs --dead-letter-topic dead"));
+}
+
+TEST(SetGrants, WithoutCreate_TakeTheOwnersRightsAway) {
+  UserWithLink f;
+  ASSERT_EQ(f.put("/v1/users/ann/grants", R"({"grants":[]})").status, 200);
+  f.as("ann");
+  EXPECT_THAT(f.remove("/v1/topics/jobs").body, ::testing::HasSubstr("has no create grant"));
+  EXPECT_EQ(f.patch("/v1/topics/jobs", R"({"paused":true})").status, 403);
+  EXPECT_EQ(f.get("/v1/topics/jobs").status, 403);
 }
 
 TEST(SetGrants, Refusals_AreInTheOrderOfTheContract) {

@@ -66,8 +66,8 @@ Result<metastore::TopicRowPtr> known_queue(const Call& call, std::string_view na
                  cat("User ", security::name_of(caller), " has no grant on ", name, '.'));
   }
   if (access == Access::manage && !security::may_manage(caller, &row->topic)) {
-    return Error(Errc::forbidden, cat("User ", security::name_of(caller), " neither owns ", name,
-                                      " nor has an admin grant."));
+    return Error(Errc::forbidden, cat("User ", security::name_of(caller), ' ',
+                                      security::why_not_manager(caller, row->topic), '.'));
   }
   return row;
 }

@@ -13,7 +13,7 @@ export function patternsOf(user, action) {
   return (user.grants || []).filter(grant => grant.action === action).flatMap(grant => grant.patterns || []);
 }
 
-/** @param {WhoAmI} user @param {'produce' | 'consume'} action @param {string} topic */
+/** @param {WhoAmI} user @param {'produce' | 'consume' | 'create'} action @param {string} topic */
 export function may(user, action, topic) {
   const matches = (/** @type {string} */ pattern) => (pattern.endsWith('*') ? topic.startsWith(pattern.slice(0, -1)) : pattern === topic);
   return user.admin || patternsOf(user, action).some(matches);
@@ -35,7 +35,7 @@ export function mayBrowse(user, topic) {
  * @param {Topic} topic
  */
 export function mayManage(user, topic) {
-  return user.admin || (topic.owner !== undefined && topic.owner === user.username);
+  return user.admin || (topic.owner !== undefined && topic.owner === user.username && may(user, 'create', topic.name));
 }
 
 /**

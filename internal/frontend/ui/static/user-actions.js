@@ -74,7 +74,7 @@ export function editGrants(account, root, report) {
   const fields = h('div', {class: 'stack'}, grantFields(account, root));
   confirm({title: `Grants of ${account.username}`, verb: 'Save', check: 'the grants', body: () => fields}, async form => {
     const response = await request('PUT', `${userPath(account.username)}/grants`, {grants: grantsOf(form)});
-    report('good', 'Saved the grants.', unconfirmed(response));
+    report('good', 'Saved the grants.', [...response.data.warnings || [], ...unconfirmed(response)]);
   });
 }
 
@@ -90,10 +90,13 @@ export function setPassword(name, report) {
 
 /** @param {string} name */
 export function deleteUser(name) {
-  const body = () => h('p', null, 'Its password and its access keys stop working at once. The topics that it owns remain.');
+  const body = () => h('p', null, 'Its password and its access keys stop working at once. The topics that it owns remain, and its dead-letter links pass to you.');
   confirm({title: `Delete the user ${name}?`, verb: 'Delete user', dangerous: true, check: 'the users', body}, async () => {
     const response = await request('DELETE', userPath(name));
     go('users');
-    showOutcome('good', `Deleted the user ${name}.`, unconfirmed(response));
+    /** @type {{topic: string}[]} */
+    const links = (response.data && response.data.dead_letter_links) || [];
+    const passed = links.length > 0 ? ` You have taken over the dead-letter links of ${links.map(link => link.topic).join(', ')}.` : '';
+    showOutcome('good', `Deleted the user ${name}.${passed}`, unconfirmed(response));
   });
 }
