@@ -23,6 +23,25 @@ TEST(NodeSettings, ChangesThatAReloadDoesNotApply_AreNamed) {
       ::testing::ElementsAre("sqs.addr", "security.cluster_tls_cert_file", "the cluster secret"));
 }
 
+TEST(NodeSettings, SharedOnes_IncludeWhatDecidesAccess) {
+  Config config;
+  config.http.tls_cert_file = "n1.pem";
+  EXPECT_THAT(shared_settings(config),
+              ::testing::IsSupersetOf(
+                  {"http.metrics_unauthenticated=false", "http.metrics_addr=disabled",
+                   "http.tls_cert_file=enabled", "http.max_produce_in_flight_per_identity=0",
+                   "security.cluster_tls_cert_file=disabled",
+                   "security.allow_insecure_cluster=false", "audit.file=disabled"}));
+}
+
+TEST(NodeSettings, SharedOnes_KeepTheFormsOfThePreviousRelease) {
+  EXPECT_THAT(shared_settings(Config()),
+              ::testing::IsSupersetOf(
+                  {"sqs.addr=disabled", "sqs.public_url=", "security.enabled=true",
+                   "security.access_key_secret_file=none", "http.max_consume_wait=10s",
+                   "tiering.store=", "tiering.endpoint=", "moves.max_bytes_per_second=0"}));
+}
+
 TEST(NodeSettings, SharedOnes_DifferWithASecretButNotWithAnAddress) {
   Config one;
   one.sqs.addr = ":1";

@@ -7,25 +7,46 @@
 namespace narad {
 namespace {
 
-// An entry that ends with a dot stands for its section.
-constexpr std::string_view kSharedKeys[] = {"http.max_consume_wait",
-                                            "http.max_batch_bytes",
-                                            "http.trusted_origins",
-                                            "http.trusted_proxies",
-                                            "sqs.public_url",
-                                            "topic.",
-                                            "replication.failover_after",
-                                            "replication.replace_after",
-                                            "replication.return_after",
-                                            "tiering.store",
-                                            "tiering.endpoint",
-                                            "tiering.read_only",
-                                            "tiering.encryption",
-                                            "tiering.kms_key_id",
-                                            "moves.max_in_flight",
-                                            "moves.max_bytes_per_second",  // may differ
-                                            "limits.",
-                                            "security.enabled"};
+// The settings that describe a machine, so that nodes differ in them for good reasons. Every other
+// setting is compared. An entry that ends with a dot stands for its section.
+constexpr std::string_view kLocalKeys[] = {"http.addr",
+                                           "http.shutdown_grace",
+                                           "http.max_connections",
+                                           "http.io_threads",
+                                           "http.tls_key_file",
+                                           "cluster.",
+                                           "storage.",
+                                           "ingress.",
+                                           "replication.scrub_bytes_per_second",
+                                           "replication.mirror_max_bytes",
+                                           "tiering.region",
+                                           "tiering.addressing",
+                                           "tiering.ca_file",
+                                           "tiering.credentials_file",
+                                           "tiering.instance_role",
+                                           "tiering.metadata_endpoint",
+                                           "tiering.ignored_rules",
+                                           "tiering.cache_bytes",
+                                           "tiering.max_uploads",
+                                           "tiering.upload_bytes_per_second",
+                                           "tiering.roll_after",
+                                           "fanout.",
+                                           "moves.max_disk_percent",
+                                           "moves.commit_latency_target",
+                                           "moves.force_promote_after",
+                                           "moves.dead_target_after",
+                                           "metrics.",
+                                           "log.",
+                                           "security.admin_password_file",
+                                           "security.cluster_tls_key_file",
+                                           "security.cluster_tls_ca_file",
+                                           "timing."};
+
+bool is_local_setting(std::string_view path) {
+  return std::ranges::any_of(kLocalKeys, [path](std::string_view key) {
+    return key.ends_with('.') ? path.starts_with(key) : path == key;
+  });
+}
 
 std::string fingerprint_of(const std::string& secret) {
   if (secret.empty()) return "none";
@@ -36,15 +57,17 @@ std::string fingerprint_of(const std::string& secret) {
 }  // namespace
 
 std::vector<std::string> shared_settings(const Config& config) {
-  std::vector<std::string> out{
-      cat("sqs.addr=", config.sqs.addr.empty() ? "disabled" : "enabled"),
-      cat("security.access_key_secret_file=", fingerprint_of(config.security.access_key_secret))};
+  std::vector<std::string> out;
   for (const SettingInfo& setting : describe_settings(config)) {
-    const auto names_it = [&](std::string_view key) {
-      return key.ends_with('.') ? setting.path.starts_with(key) : setting.path == key;
-    };
-    if (std::ranges::any_of(kSharedKeys, names_it))
-      out.push_back(cat(setting.path, '=', setting.default_value));
+    const std::string& path = setting.path;
+    if (is_local_setting(path)) continue;
+    std::string value = setting.default_value;
+    if (path == "security.access_key_secret_file") {
+      value = fingerprint_of(config.security.access_key_secret);
+    } else if (path.ends_with("addr") || path.ends_with("file")) {
+      value = value.empty() ? "disabled" : "enabled";
+    }
+    out.push_back(cat(path, '=', value));
   }
   return out;
 }

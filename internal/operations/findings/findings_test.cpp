@@ -206,6 +206,18 @@ TEST(Doctor, EveryTroubleAndAlertOfANode_IsAFinding) {
                           "dead_letters_stuck [jobs: NaradDeadLettersBlocked on n1]"));
 }
 
+TEST(Doctor, SettingThatANodeDoesNotReport_IsComparedAmongTheOthers) {
+  Facts facts = healthy_facts();
+  facts.members[0].settings = {"security.enabled=true"};
+  facts.members[1].settings =
+      facts.members[2].settings = {"security.enabled=true", "http.metrics_unauthenticated=true"};
+  EXPECT_THAT(diagnosis(facts), ElementsAre());
+  facts.members[2].settings[1] = "http.metrics_unauthenticated=false";
+  EXPECT_THAT(
+      diagnosis(facts),
+      ElementsAre("settings_differ [http.metrics_unauthenticated is false on n3; true on n2]"));
+}
+
 TEST(Doctor, SettingsThatDiffer_AreNamedWithTheirNodes) {
   Facts facts = healthy_facts();
   facts.members[0].settings = facts.members[1].settings = {

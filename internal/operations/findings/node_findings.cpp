@@ -152,7 +152,8 @@ void check_settings(const std::vector<MemberFacts>& members, Collector& out) {
     std::vector<std::string> groups;
     for (const auto& [value, ids] : by_value)
       groups.push_back(cat(value.empty() ? "empty" : value, " on ", joined(ids)));
-    const bool splits = key.starts_with("security.") || key == "tiering.store";
+    const bool splits = key == "security.enabled" || key == "security.access_key_secret_file" ||
+                        key == "tiering.store";
     out.add({splits ? Severity::critical : Severity::warning, "settings_differ",
              splits ? "The nodes differ in their security or their object store, so requests fail "
                       "on some of them."
