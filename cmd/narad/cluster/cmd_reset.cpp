@@ -92,9 +92,8 @@ std::string plan_lines(const std::string& name, const Fields& r) {
                " whose copy was not uploaded\n");
   }
   if (const auto remote = r.object("remote")) {
-    out +=
-        cat("  in store:  ", remote_offsets(*remote),
-            remote->flag("kept") ? " are kept\n" : " are given up; keep them with --from-store\n");
+    out += cat("  in store:  ", remote_offsets(*remote),
+               remote->flag("kept") ? " are kept\n" : " are given up\n");
   }
   const std::vector<Fields> copies = r.objects("copies").value_or(std::vector<Fields>());
   for (const Fields& copy : copies) out += copy_lines(copy);
@@ -148,7 +147,8 @@ Task<Result<int>> preview_and_reset(Session& s, std::string target, InStore in_s
   NARAD_CO_TRY(auto preview,
                co_await s.client.call(client::kOk, Method::post, target + "dry_run=1"));
   NARAD_CO_TRY(Resets planned, read_resets(preview.body));
-  if (in_store == InStore::keep && planned.given_up_in_store > 0) {
+  // A node of the previous release keeps them only on request, and it may get the next request.
+  if (in_store == InStore::keep && planned.kept_in_store + planned.given_up_in_store > 0) {
     target += "from_store=1&";
     NARAD_CO_TRY(preview, co_await s.client.call(client::kOk, Method::post, target + "dry_run=1"));
     NARAD_CO_TRY(planned, read_resets(preview.body));
@@ -157,11 +157,6 @@ Task<Result<int>> preview_and_reset(Session& s, std::string target, InStore in_s
   if (planned.count == 0) (as_text ? print_out : print_err)(s.terminal, kNothingCovered);
   if (as_text && planned.count > 0) {
     print_out(s.terminal, cat(planned.plan, obstacle.empty() ? consequences_of(planned) : ""));
-  }
-  if (obstacle.empty() && planned.given_up_in_store > 0) {
-    complain(s.terminal,
-             "warning: without --from-store, a reset also gives up the messages that are in the "
-             "object store");
   }
   const bool only_look = s.args.flag("dry-run") || planned.count == 0;
   if (obstacle.empty() && !only_look && !s.args.flag("accept-loss")) {
@@ -209,8 +204,13 @@ Task<Result<int>> reset_partition(Session& s) {
   if (s.args.given("to")) {
     target += cat("to=", http::encode_component(s.args.text("to")), '&');
   }
-  if (s.args.flag("from-store")) target += "from_store=1&";
-  co_return co_await preview_and_reset(s, std::move(target), InStore::as_requested, wants_text(s),
+  const bool from_store = s.args.flag("from-store"), gives_up = s.args.flag("give-up-store");
+  if (from_store && gives_up)
+    co_return usage(s, "--from-store and --give-up-store cannot be combined");
+  if (from_store) target += "from_store=1&";
+  if (gives_up) target += "give_up_store=1&";
+  const InStore in_store = from_store || gives_up ? InStore::as_requested : InStore::keep;
+  co_return co_await preview_and_reset(s, std::move(target), in_store, wants_text(s),
                                        std::string());
 }
 
@@ -249,17 +249,18 @@ CommandSpec reset_partition_command() {
       .operands = "[TOPIC PARTITION]",
       .operands_min = 0,
       .operands_max = 2,
-      .summary = "Give up a partition whose disk is lost, and serve it again, empty",
+      .summary = "Give up a partition whose disk is lost, and serve it again",
       .details =
-          "The partition loses all its messages and its consumer position, and starts again at "
+          "A partition that is not tiered loses all its messages and its consumer position, and "
+          "starts again at "
           "offset 0 on a live node. Messages that wait for it in ingress WALs are then delivered. "
           "If the old owner or its disk returns, its copy is quarantined and can be salvaged.\n\n"
           "A reset is allowed only if the owner is marked dead or reports data_missing, and no "
           "running move has copied any of the partition. The command first prints what would be "
           "lost, and which live nodes hold a copy. Without --accept-loss it stops there.\n\n"
-          "With --from-store, a tiered partition keeps the messages that are in the object store, "
+          "A tiered partition keeps the messages that are in the object store, "
           "at their offsets. It loses only the messages that were not uploaded, its acks and its "
-          "fan-out cursors. Without the flag, the uploaded messages are given up too.\n\n"
+          "fan-out cursors. With --give-up-store, the uploaded messages are given up too.\n\n"
           "With --node instead of a partition, it resets every partition with messages of a dead "
           "node, or those on disks that a live node no longer has. If the check refuses one of "
           "them, none is reset.\n\n"
@@ -271,7 +272,9 @@ CommandSpec reset_partition_command() {
                  "the new owner (default: the node with the fewest partitions)"},
                 {"node", 0, text, "", "NODE", "reset all lost partitions of this node"},
                 {"from-store", 0, boolean, "false", "",
-                 "keep the messages that are in the object store"},
+                 "refuse the reset if the partition has never been tiered"},
+                {"give-up-store", 0, boolean, "false", "",
+                 "give up the messages that are in the object store too"},
                 {"accept-loss", 0, boolean, "false", "", "give up the messages of the partition"},
                 {"dry-run", 0, boolean, "false", "",
                  "check whether the partition can be reset, and change nothing"},

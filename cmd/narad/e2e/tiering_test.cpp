@@ -211,10 +211,11 @@ TEST_F(TieredNode, HttpsEndpoint_IsVerifiedAndNoOutputHasASecret) {
   EXPECT_THAT(cat(foreign, checked, refused, shown, metrics, node.log()), Not(HasSubstr("hush")));
 }
 
-TEST_F(TieredNode, ResetFromTheStore_KeepsTheUploadedMessages) {
+TEST_F(TieredNode, PlainReset_KeepsTheUploadedMessages) {
   ASSERT_NO_FATAL_FAILURE(lose_partition());
-  std::vector<std::string> words{"cluster", "reset-partition", "events", "0", "--from-store", "-o",
-                                 "text"};
+  std::vector<std::string> words{"cluster", "reset-partition", "events", "0", "-o", "text"};
+  EXPECT_EQ(
+      cli({"cluster", "reset-partition", "events", "0", "--from-store", "--dry-run"}).exit.code, 0);
   const Ran asked = cli(words);
   EXPECT_EQ(asked.exit.code, 1);
   EXPECT_THAT(asked.out, ::testing::ContainsRegex("offsets 0 to 0 .* are kept\n"));
@@ -228,14 +229,15 @@ TEST_F(TieredNode, ResetFromTheStore_KeepsTheUploadedMessages) {
   EXPECT_THAT(payloads(), ::testing::ElementsAre("old", "new"));
 }
 
-TEST_F(TieredNode, PlainReset_SaysThatItGivesUpTheUploadedMessages) {
+TEST_F(TieredNode, ResetWithGiveUpStore_GivesUpTheUploadedMessages) {
   ASSERT_NO_FATAL_FAILURE(lose_partition());
-  EXPECT_THAT(cli({"cluster", "reset-partition", "events", "0", "--dry-run", "-o", "text"}).out,
-              HasSubstr("are given up; keep them with --from-store"));
-  const Ran done =
-      cli({"cluster", "reset-partition", "events", "0", "--accept-loss", "-o", "json"});
+  EXPECT_THAT(cli({"cluster", "reset-partition", "events", "0", "--give-up-store", "--dry-run",
+                   "-o", "text"})
+                  .out,
+              HasSubstr("are given up\n"));
+  const Ran done = cli({"cluster", "reset-partition", "events", "0", "--give-up-store",
+                        "--accept-loss", "-o", "json"});
   ASSERT_EQ(done.exit.code, 0) << done.err;
-  EXPECT_THAT(done.err, HasSubstr("without --from-store"));
   EXPECT_EQ(figure("remote_bytes"), 0);
 }
 

@@ -283,7 +283,8 @@ Task<Result<>> FakeBroker::raise_feature_level(metastore::RaiseFeatureLevel rais
 Task<Result<std::vector<PartitionReset>>> FakeBroker::reset_partitions(ResetRequest request) {
   calls.push_back(cat("reset ", request.partition ? to_string(*request.partition) : request.owner,
                       " to ", request.to, " by ", request.user, request.dry_run ? " dry" : "",
-                      request.from_store ? " from store" : ""));
+                      request.from_store ? " from store" : "",
+                      request.gives_up_store ? " without store" : ""));
   co_return resets;
 }
 

@@ -477,6 +477,9 @@ Result<ResetQuery> parse_reset_query(http::Query query) {
   NARAD_TRY(out.dry_run, parse_strict_switch(query, "dry_run"));
   NARAD_TRY(out.accept_loss, parse_strict_switch(query, "accept_loss"));
   NARAD_TRY(out.from_store, parse_strict_switch(query, "from_store"));
+  NARAD_TRY(out.give_up_store, parse_strict_switch(query, "give_up_store"));
+  if (out.from_store && out.give_up_store)
+    return bad_input("from_store and give_up_store contradict each other: give only one");
   NARAD_TRY(const auto to, narrowing_param(query, "to", "allow any member"));
   out.to = to.value_or("");
   return out;

@@ -141,6 +141,7 @@ struct ResetQuery {
   bool accept_loss = false;
   std::string to;  // the new owner; empty: any member
   bool from_store = false;
+  bool give_up_store = false;
 };
 Result<ResetQuery> parse_reset_query(http::Query query);
 

@@ -483,12 +483,15 @@ TEST_F(Tiering, ExhaustedRecordInTheStore_IsDeadLettered) {
   EXPECT_THAT(consume_all(*this, 1, dead), ::testing::ElementsAre(failed.record.payload));
 }
 
-TEST_F(Tiering, PlainReset_KeepsTheOldObjectsApart) {
+TEST_F(Tiering, ResetThatGivesUpTheStore_KeepsTheOldObjectsApart) {
   create_tiered({"n2"});
   const std::vector<std::string> old = objects();
   kill(2);
   sim.run_for(2min);
-  ASSERT_TRUE(on(1, admin(1).reset_partitions({.partition = id})).value().at(0).done());
+  ASSERT_TRUE(on(1, admin(1).reset_partitions({.partition = id, .gives_up_store = true}))
+                  .value()
+                  .at(0)
+                  .done());
   sent.clear();
   produce(50);
   EXPECT_EQ(consume_all(*this, 1, topic), sent);

@@ -31,7 +31,7 @@ class Planner {
     r.owner = row.owner_node;
     r.owner_disk = row.owner_disk;
     r.remote = row.remote;
-    r.from_store = request_.from_store && row.remote.active();
+    r.from_store = !request_.gives_up_store && row.remote.active();
     const auto [first, last] = facts_.copies.equal_range(partition);
     for (auto it = first; it != last; ++it) r.copies.push_back(it->second);
     r.unanswered = facts_.unanswered;

@@ -152,19 +152,20 @@ TEST_F(TieringRules, Rows_RoundTripAndHaveTheNewFieldsOnlyIfTiered) {
   EXPECT_EQ(decoded.store_id, 5u);
 }
 
-TEST_F(TieringRules, PlainReset_GivesUpTheRemoteLogAndBeginsANewSeries) {
+TEST_F(TieringRules, ResetThatGivesUpTheStore_BeginsANewSeries) {
   tier();
-  const ResetPlan plan = plan_for_dead_owner({.partition = TopicPartition{"t", kP}}).at(0);
+  const ResetPlan plan =
+      plan_for_dead_owner({.partition = TopicPartition{"t", kP}, .gives_up_store = true}).at(0);
   EXPECT_EQ(plan.report.remote.end, Offset(10));
   EXPECT_FALSE(plan.report.from_store);
   ASSERT_TRUE(enter(plan.command).done());
   EXPECT_EQ(row().remote, (RemoteLog{.series = state.applied}));
 }
 
-TEST_F(TieringRules, ResetOfAMemberFromTheStore_KeepsTheRemoteLogsThatThereAre) {
+TEST_F(TieringRules, ResetOfAMember_KeepsTheRemoteLogsThatThereAre) {
   tier();
   const RemoteLog before = row().remote;
-  const auto plans = plan_for_dead_owner({.owner = "n1", .from_store = true});
+  const auto plans = plan_for_dead_owner({.owner = "n1"});
   ASSERT_EQ(plans.size(), 2u);
   EXPECT_TRUE(plans[0].report.from_store);
   EXPECT_FALSE(plans[1].report.from_store);

@@ -18,8 +18,9 @@ struct ResetRequest {
   std::string owner = {};
   std::string to = {};  // the new owner; empty: the member with the fewest partitions
   bool dry_run = false;
-  std::string user = {};    // who asked, for the move history; may be empty
-  bool from_store = false;  // keep the records that are in the object store
+  std::string user = {};        // who asked, for the move history; may be empty
+  bool from_store = false;      // refuse `partition` if it has never been tiered
+  bool gives_up_store = false;  // give up the records that are in the object store too
 };
 
 // A copy of a partition that its node does not serve.

@@ -121,6 +121,7 @@ Task<http::Response> reset(Context& context, const http::Request& request, Reset
   params.dry_run = dry_run;
   params.to = query.value().to;
   params.from_store = query.value().from_store;
+  params.gives_up_store = query.value().give_up_store;
   params.user = security::name_of(call.caller);
   const auto resets = co_await context.admin.reset_partitions(std::move(params));
   if (!resets) co_return fail_operation(context, call, "reset partition", resets.error());

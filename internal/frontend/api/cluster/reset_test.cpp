@@ -69,6 +69,13 @@ TEST(ResetRoute, Refused_Is409ExceptInADryRun) {
   EXPECT_THAT(refused.body, HasSubstr(R"("code":"staged_copy")"));
 }
 
+TEST(ResetRoute, GiveUpStore_IsPassedOnUnlessItIsContradicted) {
+  Lost f;
+  EXPECT_EQ(f.post(cat(kReset, "?accept_loss=1&give_up_store=1&from_store=1")).status, 400);
+  EXPECT_EQ(f.post(cat(kReset, "?accept_loss=1&give_up_store=1")).status, 200);
+  EXPECT_THAT(f.broker.calls, ElementsAre("reset orders/3 to  by admin without store"));
+}
+
 TEST(ResetRoute, PartitionHasObjects_SaysWhetherTheyAreKept) {
   Lost f;
   PartitionReset& r = f.broker.resets[0];
