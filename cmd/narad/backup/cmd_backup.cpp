@@ -64,6 +64,7 @@ void print_backup_report(Session& s, const backup::BackupReport& report) {
     w.begin_object().member("file", path).member("complete", catalog.missing.empty());
     w.member("written", report.is_finished).member("topics", catalog.definitions.topics.size());
     w.member("users", catalog.definitions.users.size()).member("records", catalog.records);
+    w.member("secrets", report.has_secrets);
     w.member("bytes", catalog.bytes)
         .member("sha256", catalog.sha256)
         .member("rounds", report.rounds);
@@ -75,15 +76,28 @@ void print_backup_report(Session& s, const backup::BackupReport& report) {
   path == "-" ? print_err(s.terminal, text) : print_out(s.terminal, text);
 }
 
+// Says what a backup without secrets lacks.
+std::string lack_of(const backup::BackupOptions& options) {
+  if (!options.patterns.empty()) return "a backup with --topic has no users";
+  return cat("the backup has no password hashes or access keys",
+             options.secrets == backup::Secrets::if_root ? ", because only root can save them" : "",
+             ": after a restore, each user needs a new password and new keys");
+}
+
 Task<Result<int>> back_up(Session& s) {
   const std::string& path = s.args.operand(0);
   if (refuses_empty(s, {"max-rate"})) co_return kUsage;
   if (path.empty() || path.ends_with('/')) co_return usage(s, "FILE must name a file, or be -");
   if (path == "-" && s.terminal.out_is_terminal())
     co_return usage(s, "standard output is a terminal: pipe it to a program, or name a file");
-  backup::BackupOptions options{s.args.list("topic"), s.args.flag("with-secrets"),
-                                s.args.flag("partial")};
-  if (options.with_secrets && !options.patterns.empty())
+  backup::BackupOptions options{.patterns = s.args.list("topic"),
+                                .partial = s.args.flag("partial")};
+  const bool with_secrets = s.args.flag("with-secrets");
+  if (with_secrets) options.secrets = backup::Secrets::required;
+  if (s.args.flag("without-secrets")) options.secrets = backup::Secrets::left_out;
+  if (with_secrets && s.args.flag("without-secrets"))
+    co_return usage(s, "--with-secrets and --without-secrets cannot be combined");
+  if (with_secrets && !options.patterns.empty())
     co_return usage(s, "--with-secrets concerns the users, which a backup with --topic omits");
   if (s.args.given("max-rate")) {
     const Result<std::uint64_t> rate = parse_rate(s.args.text("max-rate"));
@@ -101,6 +115,8 @@ Task<Result<int>> back_up(Session& s) {
   print_some(s, "notice: deleted during the backup, and so omitted: topic ", catalog.deleted);
   const backup::Names& notes = report.value().notes;
   print_some(s, "notice: ", {notes.begin(), notes.end()});
+  if (report.value().is_finished && !report.value().has_secrets)
+    complain(s.terminal, "notice: " + lack_of(options));
   print_some(s, "missing: ", catalog.missing);
   print_backup_report(s, report.value());
   if (!report.value().is_finished) {
@@ -128,7 +144,8 @@ CommandSpec backup_command() {
       .details =
           "After exit status 0, the file has every message that was confirmed before the start and "
           "is still unsettled. A job that moves between topics during the backup is in the file "
-          "too, perhaps twice. The command needs an admin.\n\n"
+          "too, perhaps twice. The command needs an admin. The root user's backup also has the "
+          "password hashes and the seeds of access keys.\n\n"
           "FILE must not exist. It gets its name only when it is complete and has been read back, "
           "and only its owner can read it. With - as FILE, the backup goes to standard output and "
           "the summary to standard error. In that case, check the exit status, for example with "
@@ -139,7 +156,9 @@ CommandSpec backup_command() {
                  "only these topics, by name or as PREFIX*, with their children, parents and "
                  "dead-letter topics, and without users; may be repeated"},
                 {"with-secrets", 0, boolean, "false", "",
-                 "include password hashes and the seeds of access keys; needs root"},
+                 "fail if the password hashes and access keys cannot be saved, which needs root"},
+                {"without-secrets", 0, boolean, "false", "",
+                 "leave out the password hashes and access keys"},
                 {"partial", 0, boolean, "false", "",
                  "keep an incomplete backup, marked as such; the exit status is still 1"},
                 {"max-rate", 0, text, "", "RATE",

@@ -46,6 +46,7 @@ class Backup {
   Task<Result<BackupReport>> run() {
     began_ = context_.env.clock.mono();
     catalog().started = context_.env.clock.wall_millis();
+    NARAD_CO_TRY(report_.has_secrets, co_await wants_secrets());
     NARAD_CO_TRY(co_await select_topics());
     NARAD_CO_TRY(file_.begin(catalog().started));
     do {
@@ -68,6 +69,12 @@ class Backup {
   bool must_stop() const { return !options_.partial && !report_.catalog.missing.empty(); }
   void add_missing(std::string what) {
     if (named_.insert(what).second) catalog().missing.push_back(std::move(what));
+  }
+
+  Task<Result<bool>> wants_secrets() {
+    if (!options_.patterns.empty() || options_.secrets == Secrets::left_out) co_return false;
+    if (options_.secrets == Secrets::required) co_return true;
+    co_return co_await is_root(context_);
   }
 
   // Each step ends for all topics before the next begins.
@@ -111,7 +118,7 @@ class Backup {
   }
 
   Task<Result<void>> select_topics() {
-    NARAD_CO_TRY(Definitions all, co_await export_definitions(context_, options_.with_secrets));
+    NARAD_CO_TRY(Definitions all, co_await export_definitions(context_, report_.has_secrets));
     // A pattern must match at first. Its topics may be deleted later.
     Names chosen;
     const std::vector<std::string> patterns = options_.patterns;

@@ -12,9 +12,12 @@ namespace narad::backup {
 
 inline constexpr int kRoundsMax = 10;
 
+// Whether a backup with users has their password hashes and access keys.
+enum class Secrets : std::uint8_t { if_root, required, left_out };
+
 struct BackupOptions {
   std::vector<std::string> patterns;  // empty: all topics, and the users
-  bool with_secrets = false;
+  Secrets secrets = Secrets::if_root;
   bool partial = false;                // finish the file even if something is missing
   std::uint64_t bytes_per_second = 0;  // 0: no limit
 };
@@ -23,6 +26,7 @@ struct BackupReport {
   Catalog catalog;
   int rounds = 0;
   Names notes;
+  bool has_secrets = false;
   bool is_finished = false;  // the output has its last line
 };
 

@@ -6,6 +6,7 @@
 #include "internal/messages/formats/backup_json.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
+#include "pkg/json/document.h"
 
 namespace narad::backup {
 namespace {
@@ -64,6 +65,18 @@ Task<Result<std::string>> insist(Context& context, Request request) {
     NARAD_CO_TRY(check_interruption(context));
     co_return body;
   }
+}
+
+Task<Result<bool>> is_root(Context& context) {
+  Request request{http::Method::get, "/v1/whoami"};
+  NARAD_CO_TRY(std::string body, co_await insist(context, std::move(request)));
+  const Result<json::Document> caller = json::Document::parse(std::move(body), kNestingMax);
+  if (!caller || !caller.value().root().is(json::Kind::object))
+    co_return Error(Errc::data_loss, "the server's response does not describe a user");
+  // Every other admin is one by a grant.
+  const json::Value root = caller.value().root();
+  const auto admin = root.find("admin");
+  co_return admin && admin->raw() == "true" && !root.find("grants");
 }
 
 Task<Result<Definitions>> export_definitions(Context& context, bool with_secrets) {

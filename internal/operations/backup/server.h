@@ -62,6 +62,8 @@ class Retries {
 
 // Sends a request that is safe to repeat, until it no longer fails temporarily.
 Task<Result<std::string>> insist(Context& context, Request request);
+// Returns whether the requests have the rights of root, as they also do without security.
+Task<Result<bool>> is_root(Context& context);
 Task<Result<Definitions>> export_definitions(Context& context, bool with_secrets);
 
 // Reads the route "positions" or "ends" of a topic. If it `waits`, it asks again while there are
