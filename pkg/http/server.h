@@ -8,12 +8,12 @@
 // handler throws, the exception is logged and the response is 500.
 //
 // In these cases the server responds by itself and closes the connection:
-//   400  the request is malformed or not HTTP/1.x (text), or its body is truncated or late (JSON)
+//   400  the request is malformed or not HTTP/1.x (text), or its body is truncated (JSON)
 //   413  the body exceeds its limit (JSON)
 //   417  the request has an expectation other than 100-continue
 //   431  the headers exceed their limit
 //   501  the transfer coding is not supported
-//   503  there are too many connections or buffered bytes
+//   503  there are too many connections or buffered bytes, or the body is late
 //
 // Closing: input that reaches a closed socket causes a reset, which destroys the part of the
 // response that is still in transit. After the last response of a connection, the server therefore
@@ -125,6 +125,9 @@ struct Admission {
   // the connection is closed.
   std::function<Task<std::optional<Response>>(const Request&)> before_large_body;
   HandlerDeadline deadline = {};
+  // Makes the 503 for a request whose body is late or finds no memory, for clients that need
+  // another format than error_response(). Called on the connection's loop. Optional.
+  Response (*unavailable)(std::string_view why) = nullptr;
 };
 // Called on the connection's loop before the body is read. May set request.match. Must not block.
 using Admit = std::function<Admission(Request& request)>;

@@ -617,7 +617,7 @@ std::string without_continue(std::string answer) {
   return answer;
 }
 
-TEST_P(ServerTest, BodyThatIsLate_Is400AndClosed) {
+TEST_P(ServerTest, BodyThatIsLate_Is503WithoutEffectAndClosed) {
   start();
   for (const std::string_view request : kUnfinished) {
     auto peer = world.dial(80);
@@ -626,7 +626,8 @@ TEST_P(ServerTest, BodyThatIsLate_Is400AndClosed) {
     EXPECT_EQ(without_continue(peer.take()), "") << request;
     world.run_for(seconds(4));
     const std::string answer = peer.take();
-    EXPECT_EQ(status_of(answer), 400) << request;
+    EXPECT_EQ(status_of(answer), 503) << request;
+    EXPECT_NE(answer.find("X-Narad-Reason: nothing_changed\r\n"), std::string::npos) << answer;
     EXPECT_NE(answer.find("Connection: close\r\n"), std::string::npos) << answer;
     EXPECT_NE(answer.find("{\"error\":\"the request body did not arrive"), std::string::npos)
         << answer;

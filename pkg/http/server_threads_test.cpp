@@ -170,7 +170,7 @@ TEST_P(ServerThreads, BodyThatIsLate_Is400) {
   std::string response;
   run(stall_in_a_body(env, impatient.local().at(0), response));
   run(impatient.stop(Nanos(0)));
-  EXPECT_TRUE(response.starts_with("HTTP/1.1 400")) << response;
+  EXPECT_TRUE(response.starts_with("HTTP/1.1 503")) << response;
   EXPECT_NE(response.find("did not arrive within the read timeout"), std::string::npos);
 }
 

@@ -10,6 +10,7 @@
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/http/request_parser.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::http {
 namespace {
@@ -224,7 +225,7 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
     std::string().swap(request.body);  // assigning would keep the memory
     s.charge(0);
     if (!request.body_too_large || !admission.handler_refuses_large) {
-      auto refusal = refusal_of(body, parser);
+      auto refusal = refusal_of(body, parser, admission);
       if (!refusal) co_return false;
       s.report(about, *refusal);
       co_await s.refuse(std::move(*refusal));
@@ -381,7 +382,16 @@ Session::Body Session::lost_by(error_code ec) {
 
 // Returns the server's own response to a request whose body could not be read, or nullopt if the
 // client is gone.
-std::optional<Response> Session::refusal_of(Body body, const RequestParser& parser) {
+std::optional<Response> Session::refusal_of(Body body, const RequestParser& parser,
+                                            const Admission& admission) {
+  // The request may be valid, and no handler has seen it, so its sender should repeat it.
+  const auto retry_later = [&admission](std::string_view why) {
+    Response response =
+        admission.unavailable != nullptr ? admission.unavailable(why) : error_response(503, why);
+    response.headers.add(reasons::kHeader, reasons::kNothingChanged.name);
+    if (!response.headers.get("Retry-After")) response.headers.add("Retry-After", "1");
+    return response;
+  };
   switch (body) {
     case Body::complete:
     case Body::lost:
@@ -392,9 +402,9 @@ std::optional<Response> Session::refusal_of(Body body, const RequestParser& pars
       return error_response(
           400, "the request body is incomplete: the connection was closed before its end");
     case Body::late:
-      return error_response(400, "the request body did not arrive within the read timeout");
+      return retry_later("the request body did not arrive within the read timeout: send it again");
     case Body::no_memory:
-      return error_response(503, "too many request bytes in flight, retry later");
+      return retry_later("too many request bytes in flight, retry later");
     case Body::malformed:
       return parser.refusal();
     case Body::long_chunk:

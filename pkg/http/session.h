@@ -71,7 +71,8 @@ class Session : public std::enable_shared_from_this<Session> {
   Task<Body> read_body(RequestParser& parser);
   void cancel_task();
   static Body lost_by(error_code ec);
-  static std::optional<Response> refusal_of(Body body, const RequestParser& parser);
+  static std::optional<Response> refusal_of(Body body, const RequestParser& parser,
+                                            const Admission& admission);
   Task<Body> read_sized_body(std::string& body, std::size_t bytes);
   Task<Body> read_chunked_body(RequestParser& parser);
   static void watch(const std::shared_ptr<Session>& self);

@@ -1,6 +1,7 @@
 #include "internal/frontend/sqs/deadlines.h"
 
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "internal/frontend/api/deadlines.h"
@@ -12,15 +13,21 @@
 namespace narad::sqs {
 namespace {
 
-http::Response late_json_response() {
-  return fault_response(fault(Fault::service_unavailable, std::string(api::kLateText)));
+http::Response unavailable_in_json(std::string_view why) {
+  return fault_response(fault(Fault::service_unavailable, std::string(why)));
 }
 
 template <auto kConvert>
-http::Response late_query_response() {
-  http::Response response = late_json_response();
+http::Response unavailable_in_query(std::string_view why) {
+  http::Response response = unavailable_in_json(why);
   kConvert(response, "", "");
   return response;
+}
+
+template <auto kUnavailable>
+void set_late_responses(http::Admission& admission, Nanos deadline) {
+  admission.deadline = {deadline, [] { return kUnavailable(api::kLateText); }};
+  admission.unavailable = kUnavailable;
 }
 
 }  // namespace
@@ -28,10 +35,13 @@ http::Response late_query_response() {
 http::Admit with_deadline(http::Admit inner, Nanos deadline) {
   return [inner = std::move(inner), deadline](http::Request& request) {
     http::Admission admission = inner(request);
-    admission.deadline = {deadline, gets_xml(request) ? late_query_response<convert_to_xml>
-                                    : uses_query(request)
-                                        ? late_query_response<convert_to_query_json>
-                                        : late_json_response};
+    if (gets_xml(request)) {
+      set_late_responses<unavailable_in_query<convert_to_xml>>(admission, deadline);
+    } else if (uses_query(request)) {
+      set_late_responses<unavailable_in_query<convert_to_query_json>>(admission, deadline);
+    } else {
+      set_late_responses<unavailable_in_json>(admission, deadline);
+    }
     return admission;
   };
 }

@@ -5,7 +5,8 @@
 namespace narad::sqs {
 
 // Answers each request that `inner` admits with ServiceUnavailable, in the request's protocol, if
-// it takes longer than `deadline`. REQUIRES: that is longer than a long poll.
+// it takes longer than `deadline`, or if its body is late or finds no memory. REQUIRES: `deadline`
+// is longer than a long poll.
 http::Admit with_deadline(http::Admit inner, Nanos deadline);
 
 }  // namespace narad::sqs

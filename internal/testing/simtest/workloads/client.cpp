@@ -71,11 +71,9 @@ std::string to_json(const std::vector<std::string>& elements) {
   return cat('[', text, ']');
 }
 
-// A node that hangs while it reads a request takes the client for too slow.
 bool Reply::asks_for_repeat() const {
   return status == 0 || status == 421 || (status >= 500 && status != 501) ||
-         ((status == 429 || status == 403) && text.find("object store") != std::string::npos) ||
-         (status == 400 && text.find("within the read timeout") != std::string::npos);
+         ((status == 429 || status == 403) && text.find("object store") != std::string::npos);
 }
 
 Task<bool> Patience::again() {
