@@ -106,6 +106,10 @@ class Schema {
 // mode's limits on depth and numbers.
 Result<json::Document> parse_document(std::string text, Mode mode = Mode::lenient);
 
+// Returns invalid_argument if the schema checks nothing although it has unknown keywords or unused
+// definitions. Such a document was meant as something else, and the error says what it looks like.
+Result<void> check_effect(const Schema& schema);
+
 // Returns whether the two schemas are equal as JSON values apart from `title`, `description`,
 // `examples`, `$comment`, `default`, `deprecated`, `readOnly` and `writeOnly`.
 bool same_but_for_annotations(const Schema& a, const Schema& b);

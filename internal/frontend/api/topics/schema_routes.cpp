@@ -83,6 +83,10 @@ Task<Result<NewSchema>> read_schema(Context& context, const http::Request& reque
   const metastore::TopicRowPtr row = context.broker.view()->topics.get(topic);
   const bool is_stored = is_current(row.get(), compacted);
   const auto compiled = co_await context.schemas.compile_new(compacted, true, is_stored);
+  // No later version could narrow a schema that accepts everything by mistake.
+  if (compiled && !is_stored) {
+    NARAD_CO_TRY(jsonschema::check_effect(*compiled.value()));
+  }
   if (compiled) co_return NewSchema{std::move(compacted), true, compiled.value(), base_version};
   if (!is_stored || row->schema()->strict) co_return compiled.error();
   co_return NewSchema{std::move(compacted), false, {}, base_version};

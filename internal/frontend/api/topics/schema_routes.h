@@ -20,7 +20,7 @@ struct NewSchema {
 
 // Compiles the schema that a request has for `topic`. Returns invalid_argument ("invalid schema:
 // …"). The text of the topic's current version is always accepted, even if only a lenient version
-// may have it.
+// may have it, or if it checks nothing by mistake.
 Task<Result<NewSchema>> read_schema(Context& context, const http::Request& request,
                                     const std::string& topic, const std::string& text,
                                     std::optional<std::int64_t> base_version = {});

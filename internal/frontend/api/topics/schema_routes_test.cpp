@@ -49,6 +49,31 @@ struct SchemaFixture : Fixture {
   }
 };
 
+TEST(SchemaRoutes, NewSchemaThatChecksNothingByMistake_IsRefused) {
+  SchemaFixture f;
+  ASSERT_EQ(f.create("orders", R"({"type":"object"})").status, 201);
+  const std::string saved = f.get("/v1/topics/orders/schema").body;
+  EXPECT_THAT(f.error(f.create("other", saved)), HasSubstr("a topic's list of versions"));
+  EXPECT_THAT(f.error(f.change(saved)), HasSubstr("it checks nothing"));
+  EXPECT_FALSE(f.broker.view()->topics.contains("other"));
+  EXPECT_EQ(f.row().schemas.size(), 1u);
+}
+
+TEST(SchemaRoutes, StoredSchemaThatChecksNothing_StaysUsableAndCanBeImported) {
+  const std::string schema = R"({"id":7})";
+  SchemaFixture f;
+  f.topic("orders");
+  ASSERT_TRUE(
+      f.broker.apply(metastore::PutSchema{"orders", f.row().topic.incarnation, 1, schema, true})
+          .done());
+  EXPECT_EQ(f.change(schema).status, 200);
+  EXPECT_EQ(f.produce("orders", "[]"), 202);
+  SchemaFixture other;
+  EXPECT_EQ(other.post("/v1/cluster/import", f.post("/v1/cluster/export").body).status, 200);
+  ASSERT_TRUE(other.broker.view()->topics.contains("orders"));
+  EXPECT_EQ(other.row().schemas.size(), 1u);
+}
+
 TEST(GetSchema, History_IsCompactAndOldestFirst) {
   SchemaFixture f;
   EXPECT_EQ(f.get("/v1/topics/orders/schema").status, 404);
