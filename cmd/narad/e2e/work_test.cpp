@@ -246,12 +246,13 @@ http.server.HTTPServer(("127.0.0.1", int(sys.argv[1])), App).serve_forever()
 }
 
 TEST_F(WorkerProcess, AddJobs_CompletesAnInterruptedRunAndLeavesOtherTopicsAlone) {
-  const Ran first = sh("narad topic add a-dead --retention 2d; narad topic add a --jobs");
+  const Ran first =
+      sh("narad topic add a-dead --retention forever --keep-acked 1h; narad topic add a --jobs");
   EXPECT_THAT(first.err,
               AllOf(HasSubstr("Its jobs wait forever, and finished ones are freed after 1h"),
                     HasSubstr("after 1s; each further wait is 3 times as long, up to 1h"),
                     HasSubstr("After 10 deliveries, it goes to a-dead"),
-                    HasSubstr("Its dead letters are deleted after 2d")));
+                    HasSubstr("Its dead letters wait forever")));
   EXPECT_EQ(sh("narad topic add a --jobs").exit.code, 0);
   const Ran other = sh("narad topic add b; narad topic add b --jobs");
   EXPECT_EQ(other.exit.code, 1);
@@ -260,6 +261,33 @@ TEST_F(WorkerProcess, AddJobs_CompletesAnInterruptedRunAndLeavesOtherTopicsAlone
     output_of(
         "narad topic add c --jobs --max-deliveries 0 --redelivery-backoff 0 --keep-acked off");
   EXPECT_THAT(output_of("narad topic ls"), Not(ContainsRegex("[bc]-dead")));
+}
+
+TEST_F(WorkerProcess, AddJobsIfNotExists_AcceptsATunedQueueButNoPlainTopic) {
+  output_of(
+      "narad topic edit jobs --max-deliveries 3; narad topic add jobs --jobs --if-not-exists");
+  for (const char* flags : {"", "--retention forever"}) {
+    const Ran plain = sh(cat("narad topic add p ", flags, R"(
+        trap 'narad topic rm p -y' EXIT; narad topic add p --jobs --if-not-exists)"));
+    EXPECT_EQ(plain.exit.code, 1) << flags;
+    EXPECT_THAT(plain.err, HasSubstr("topic p exists with other settings")) << flags;
+  }
+  EXPECT_THAT(sh("narad topic rm jobs-dead -y; narad topic add jobs --jobs --if-not-exists").err,
+              HasSubstr("its dead-letter topic was deleted"));
+}
+
+TEST_F(WorkerProcess, AddJobs_Refused_LeavesTheTopicsAsTheyWere) {
+  EXPECT_THAT(sh("narad topic add a-dead --retention 2d; narad topic add a --jobs").err,
+              HasSubstr("topic a-dead exists with other settings (retention_ms is 172800000"));
+  EXPECT_THAT(
+      sh("narad topic add b --jobs --dead-letter-topic jobs-dead --replication-factor 3").err,
+      HasSubstr("replication_factor is not set instead of 3"));
+  const std::string invalid = R"(narad topic add c --jobs --schema '{"type":7}')";
+  EXPECT_THAT(sh(invalid).err, AllOf(HasSubstr("invalid schema"), Not(HasSubstr("was created"))));
+  output_of("narad topic add d-dead --retention forever --keep-acked 1h");
+  EXPECT_EQ(sh(invalid + " --dead-letter-topic d-dead").exit.code, 1);
+  EXPECT_EQ(output_of("narad topic ls | tail -n +2 | cut -d ' ' -f 1 | xargs"),
+            "a-dead d-dead jobs jobs-dead\n");
 }
 
 TEST_F(WorkerProcess, Discard_SettlesOnlyAfterAConditionAndAConfirmation) {

@@ -75,6 +75,15 @@ Task<Result<int>> handle_refused_creation(Session& s, Error refusal) {
   co_return !printed && printed.error().code() == Errc::not_found ? refusal : printed;
 }
 
+// The same for --jobs. Another run may have created the queue meanwhile.
+Task<Result<int>> handle_refused_job_queue(Session& s, Error refusal, bool has_added_dead_letters) {
+  Result<bool> is_complete = false;
+  if (refusal.code() == Errc::conflict) is_complete = co_await is_job_queue_complete(s);
+  if (is_complete && is_complete.value()) co_return co_await print_existing_topic(s);
+  if (has_added_dead_letters) co_await take_back_dead_letter_topic(s, refusal);
+  co_return is_complete ? refusal : is_complete.error();
+}
+
 Task<Result<int>> create_topic(Session& s) {
   NARAD_CO_TRY(check_delay_flag(s.args));
   NARAD_CO_TRY(check_setting_flags(s.args));
@@ -105,10 +114,8 @@ Task<Result<int>> create_topic(Session& s) {
   std::string body = w.take();
   auto created = co_await s.client.call(client::kCreated, Method::post, "/v1/topics",
                                         std::move(body), "application/json");
-  if (!created && has_added_dead_letters) {
-    complain(s.terminal, cat("notice: the dead-letter topic ", s.args.text("dead-letter-topic"),
-                             " was created; repeat the command, or remove that topic"));
-  }
+  if (!created && s.args.flag("jobs"))
+    co_return co_await handle_refused_job_queue(s, created.error(), has_added_dead_letters);
   if (!created) co_return co_await handle_refused_creation(s, created.error());
   client::Answer& answer = created.value();
   print_data(s, answer.body);
@@ -399,8 +406,10 @@ CommandSpec topic_add_command() {
           "creates the dead-letter topic NAME-dead first, and then NAME with 10 deliveries and a "
           "backoff of 1s that triples up to 1h. Both get a retention of forever, and free finished "
           "work after 1h. Other flags override these choices. --retention, --keep-acked, "
-          "--replication-factor and --min-in-sync apply to both topics. An existing dead-letter "
-          "topic keeps its settings. After an interruption, repeat the command.\n\n"
+          "--replication-factor and --min-in-sync apply to both topics. The command fails if "
+          "either topic exists with other settings. With --if-not-exists, it compares only their "
+          "retention and the name of the dead-letter topic. After an interruption, repeat the "
+          "command.\n\n"
           "  narad topic add mail --jobs\n\n"
           "In a cluster, give --replication-factor 3 so that the topic survives a lost disk. "
           "That is the default in a cluster from narad cluster init.\n\n"
@@ -428,7 +437,8 @@ CommandSpec topic_add_command() {
            {"replica", 0, boolean, "false", "",
             "make the child a replica topic, which copies its parent partition by partition"},
            {"if-not-exists", 0, boolean, "false", "",
-            "if the topic exists, print it and succeed; its settings are not compared or changed"},
+            "if the topic exists, print it and succeed; its settings are not changed, and only "
+            "--jobs compares any"},
            kOutput}),
       .retired_flags = {kStrictSchema},
       .connects = true,

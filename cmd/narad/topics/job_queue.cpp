@@ -1,6 +1,8 @@
 #include "cmd/narad/topics/job_queue.h"
 
 #include <algorithm>
+#include <optional>
+#include <vector>
 
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/topics/setting_flags.h"
@@ -9,6 +11,7 @@
 #include "pkg/base/words.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
 namespace {
@@ -60,6 +63,81 @@ std::string first_difference(json::Value wanted, json::Value topic) {
   return "";
 }
 
+Error other_settings(std::string_view topic_text, std::string_view difference) {
+  return {Errc::conflict, cat(topic_text, " exists with other settings (", difference,
+                              "), so nothing was changed; see narad help topic edit")};
+}
+
+// Fails unless the topic has the settings of the request body `wanted_json`.
+Result<void> check_same_settings(std::string_view topic_text, std::string wanted_json,
+                                 std::string topic_json) {
+  NARAD_TRY(const auto wanted, json::Document::parse(std::move(wanted_json), json::kBodyDepthMax));
+  NARAD_TRY(const auto topic, json::Document::parse(std::move(topic_json), json::kPayloadDepthMax));
+  const std::string difference = first_difference(wanted.root(), topic.root());
+  if (difference.empty()) return ok();
+  return other_settings(topic_text, difference);
+}
+
+// Returns the settings that the queue shares with its dead-letter topic, as an open request body.
+// `copies` counts unless it is 0 or the flag names a number.
+json::Writer shared_settings(const Arguments& args, std::uint64_t copies) {
+  json::Writer w;
+  w.begin_object();
+  write_setting_flags(w, args, TopicCommand::add,
+                      {"retention", "keep-acked", "replication-factor", "min-in-sync"});
+  if (copies != 0 && args.integer("replication-factor") == 0)
+    w.member("replication_factor", copies);
+  return w;
+}
+
+// Returns the settings that make a topic a job queue, or its dead-letter topic.
+std::string essential_settings(const Arguments& args, bool of_queue) {
+  json::Writer w;
+  w.begin_object();
+  write_setting_flags(w, args, TopicCommand::add, {"retention"});
+  if (of_queue) write_setting_flags(w, args, TopicCommand::add, {"dead-letter-topic"});
+  return w.end_object().take();
+}
+
+std::string queue_settings(const Arguments& args) {
+  json::Writer w;
+  w.begin_object();
+  if (args.integer("partitions") > 0) w.member("partitions", args.integer("partitions"));
+  if (args.given("parent")) w.member("parent", args.text("parent"));
+  write_setting_flags(w, args, TopicCommand::add);
+  return w.end_object().take();
+}
+
+// Returns the copies that a topic gets if no flag names them, or 0 if the server does not say.
+Task<Result<std::uint64_t>> default_copies(Session& s) {
+  NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, http::Method::get, "/v1/whoami"));
+  NARAD_CO_TRY(const auto node, json::Document::parse(std::move(answer.body), json::kBodyDepthMax));
+  const std::optional<json::Value> copies = node.root().find("default_replication_factor");
+  co_return copies ? parse_number<std::uint64_t>(copies->raw()).value_or(0) : 0;
+}
+
+// Returns whether the server has said that the request had no effect.
+bool is_refusal(const Error& error) {
+  const Errc code = error.code();
+  return code == Errc::invalid_argument || code == Errc::forbidden || code == Errc::not_found ||
+         code == Errc::conflict || code == Errc::too_large || error.has(reasons::kNothingChanged);
+}
+
+// Returns whether the topic has never had a message, and no topic is linked to it.
+Task<bool> is_unused_topic(Session& s, std::string name) {
+  const auto topics = co_await s.client.all_topics();
+  const auto topic = co_await s.client.topic(name);
+  if (!topics || !topic) co_return false;
+  const auto is_linked = [&name](const client::TopicInfo& other) {
+    return other.dead_letter_topic == name || other.parent == name;
+  };
+  const auto is_empty = [](const client::PartitionStats& p) {
+    return p.available() ? p.next_offset == Offset(0) : p.owner_liveness == "unassigned";
+  };
+  co_return topic.value().parent.empty() && std::ranges::none_of(topics.value(), is_linked) &&
+      std::ranges::all_of(topic.value().stats, is_empty);
+}
+
 }  // namespace
 
 Result<Arguments> with_job_settings(Arguments args) {
@@ -83,41 +161,65 @@ Result<Arguments> with_job_settings(Arguments args) {
 }
 
 Task<Result<bool>> is_job_queue_complete(Session& s) {
-  const std::string& name = s.args.operand(0);
-  auto existing = co_await s.client.topic_json(name);
+  const Arguments& args = s.args;
+  const auto existing = co_await s.client.topic_json(args.operand(0));
   // Any other obstacle also refuses the creation, with a clearer error.
   if (!existing) co_return false;
-  if (s.args.flag("if-not-exists")) co_return true;
-  json::Writer w;
-  w.begin_object();
-  if (s.args.integer("partitions") > 0) w.member("partitions", s.args.integer("partitions"));
-  if (s.args.given("parent")) w.member("parent", s.args.text("parent"));
-  write_setting_flags(w, s.args, TopicCommand::add);
-  NARAD_CO_TRY(const auto wanted,
-               json::Document::parse(w.end_object().take(), json::kBodyDepthMax));
-  NARAD_CO_TRY(const auto topic,
-               json::Document::parse(std::move(existing.value()), json::kPayloadDepthMax));
-  const std::string difference = !s.args.text("schema").empty() && !topic.root().find("schema")
-                                     ? "it has no schema"
-                                     : first_difference(wanted.root(), topic.root());
-  if (difference.empty()) co_return true;
-  co_return Error(Errc::conflict, cat("topic ", name, " exists with other settings (", difference,
-                                      "), so nothing was changed; see narad help topic edit"));
+  NARAD_CO_TRY(const client::TopicInfo queue, client::decode_topic(existing.value()));
+  const std::string queue_text = cat("topic ", queue.name);
+  const bool may_be_tuned = args.flag("if-not-exists");
+  if (!may_be_tuned && !args.text("schema").empty() && queue.schema.empty())
+    co_return other_settings(queue_text, "it has no schema");
+  NARAD_CO_TRY(check_same_settings(
+      queue_text, may_be_tuned ? essential_settings(args, true) : queue_settings(args),
+      existing.value()));
+  if (args.integer("max-deliveries") == 0) co_return true;
+  if (queue.dead_letter_topic_deleted)
+    co_return other_settings(queue_text, "its dead-letter topic was deleted");
+  const std::string dead_text = cat("the dead-letter topic ", queue.dead_letter_topic);
+  const auto dead = co_await s.client.topic_json(queue.dead_letter_topic);
+  if (!dead) co_return dead.error().with_context(dead_text);
+  // A replica has one copy, which is too few for its dead letters.
+  const std::uint64_t copies = queue.replica ? 0 : queue.replication_factor;
+  std::string wanted = may_be_tuned ? essential_settings(args, false)
+                                    : shared_settings(args, copies).end_object().take();
+  NARAD_CO_TRY(check_same_settings(dead_text, std::move(wanted), dead.value()));
+  co_return true;
 }
 
 Task<Result<bool>> add_dead_letter_topic(Session& s) {
   if (s.args.integer("max-deliveries") == 0) co_return false;
   const std::string name = s.args.text("dead-letter-topic");
-  if (co_await s.client.topic_json(name)) co_return false;
-  json::Writer w;
-  w.begin_object().member("name", name).member("partitions", 1);
-  write_setting_flags(w, s.args, TopicCommand::add,
-                      {"retention", "keep-acked", "replication-factor", "min-in-sync"});
-  const auto created = co_await s.client.call(client::kCreated, http::Method::post, "/v1/topics",
-                                              w.end_object().take(), "application/json");
-  // Another run may have created it meanwhile.
-  if (created || co_await s.client.topic_json(name)) co_return bool(created);
-  co_return created.error().with_context(cat("creating the dead-letter topic ", name));
+  const std::string dead_text = cat("the dead-letter topic ", name);
+  NARAD_CO_TRY(const std::uint64_t copies, co_await default_copies(s));
+  auto existing = co_await s.client.topic_json(name);
+  if (!existing) {
+    json::Writer w = shared_settings(s.args, copies);
+    std::string body = w.member("name", name).member("partitions", 1).end_object().take();
+    const auto created = co_await s.client.call(client::kCreated, http::Method::post, "/v1/topics",
+                                                std::move(body), "application/json");
+    if (created) co_return true;
+    // Another run may have created it meanwhile.
+    existing = co_await s.client.topic_json(name);
+    if (!existing) co_return created.error().with_context(cat("creating ", dead_text));
+  }
+  NARAD_CO_TRY(check_same_settings(dead_text, shared_settings(s.args, copies).end_object().take(),
+                                   existing.value()));
+  co_return false;
+}
+
+Task<void> take_back_dead_letter_topic(Session& s, Error failure) {
+  const std::string name = s.args.text("dead-letter-topic");
+  if (is_refusal(failure)) {
+    // Proof: this run has just created the topic, it is empty, and no queue has adopted it.
+    const bool is_unused = co_await is_unused_topic(s, name);
+    if (is_unused) {
+      const Result<void> deleted = co_await s.client.delete_topic(name);
+      if (deleted) co_return;
+    }
+  }
+  complain(s.terminal, cat("notice: the dead-letter topic ", name,
+                           " was created; repeat the command, or remove that topic"));
 }
 
 Task<std::string> job_queue_note(Session& s) {

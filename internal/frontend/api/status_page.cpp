@@ -82,6 +82,7 @@ Task<http::Response> whoami(Context& context, http::Request request) {
   w.member("time_ms", context.env.clock.wall_millis());
   w.member("feature_level", context.broker.view()->feature_level);
   w.member("defaults", "0.15.0");
+  w.member("default_replication_factor", context.options.default_replication_factor);
   if (caller != nullptr) write_grants(w, caller->grants);
   w.end_object();
   co_return http::json_response(200, w.take() + "\n");

@@ -114,6 +114,7 @@ TEST(WhoAmI, UserWithGrants_LearnsThemAndTheFeatureLevel) {
   const std::string body = f.get("/v1/whoami").body;
   EXPECT_THAT(body, HasSubstr(R"("grants":[{"action":"consume","patterns":["orders","jobs-*"]}])"));
   EXPECT_THAT(body, HasSubstr(R"("feature_level":)"));
+  EXPECT_THAT(body, HasSubstr(R"("default_replication_factor":1,)"));
 }
 
 TEST(Layout, WithoutALeader_IsAvailableOnlyIfItMayBeStale) {

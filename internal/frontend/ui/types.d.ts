@@ -93,7 +93,7 @@ interface Copy {
 // ---- the fields of the API that the page reads; internal/frontend/api/openapi.json describes them
 
 interface WhoAmI {
-  security: boolean; username?: string; admin: boolean; time_ms: number; grants?: Grant[];
+  security: boolean; username?: string; admin: boolean; time_ms: number; grants?: Grant[]; default_replication_factor?: number;
 }
 interface Grant { action: string; patterns?: string[] }
 interface Account { username: string; grants?: Grant[]; root?: boolean; created_at_ms?: number }

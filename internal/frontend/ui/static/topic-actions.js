@@ -16,19 +16,48 @@ const HOUR_MS = 3600000;
 const JOBS_ABOUT = 'A job queue: keep jobs until they are done, deliver each up to ten times with a growing backoff, and then move ' +
   'it to NAME-dead. The settings below override that.';
 
-/** @param {string} name */
-function exists(name) {
-  return request('GET', topicPath(name)).then(() => true, () => false);
+/** @param {string} name @returns {Promise<Record<string, any> | undefined>} */
+function findTopic(name) {
+  return request('GET', topicPath(name)).then(({data}) => data, () => undefined);
 }
 
 /**
- * Creates the dead-letter topic unless it exists, and returns the settings of the job queue.
+ * Returns the first of a request's settings that the topic does not have.
+ * @param {Record<string, any>} topic
+ * @param {Record<string, any>} wanted
+ */
+function firstDifference(topic, wanted) {
+  const {keep_acked_ms: kept = null} = topic;
+  /** @type {Record<string, any>} */
+  const has = {
+    retention_ms: topic.retention_ms || -1,
+    keep_acked_ms: topic.keep_acked_follows_retention ? 'retention' : kept,
+    replication_factor: topic.replication_factor || 1,
+    min_in_sync: topic.min_in_sync || 1,
+  };
+  return Object.keys(wanted).find(key => wanted[key] !== undefined && wanted[key] !== has[key]);
+}
+
+/**
+ * Deletes a topic that this dialog has just created, unless it has a message or a queue has adopted it.
+ * @param {string} dead
+ * @param {string} queue
+ */
+async function takeBack(dead, queue) {
+  const [topic, adopter] = await Promise.all([findTopic(dead), findTopic(queue)]);
+  const isEmpty = topic && !topic.partial && topic.partition_stats.every((/** @type {any} */ p) => p.next_offset === 0);
+  if (isEmpty && !adopter) await request('DELETE', topicPath(dead));
+}
+
+/**
+ * Creates a job queue, and its dead-letter topic unless that exists with the same settings.
  * These are the choices of `narad topic add --jobs`.
+ * @param {WhoAmI} user
  * @param {string} name
  * @param {Record<string, any>} given
  */
-async function prepareJobQueue(name, given) {
-  if (await exists(name)) throw invalid(`the topic ${name} exists`);
+async function createJobQueue(user, name, given) {
+  if (await findTopic(name)) throw invalid(`the topic ${name} exists`);
   const {redelivery_backoff_ms: first = 1000} = given;
   /** @type {Record<string, any>} */
   const settings = {
@@ -38,11 +67,24 @@ async function prepareJobQueue(name, given) {
     ...given,
   };
   const {dead_letter_topic: dead} = settings;
-  if (dead && !await exists(dead)) {
-    const shared = ['retention_ms', 'keep_acked_ms', 'replication_factor', 'min_in_sync'].map(key => [key, settings[key]]);
-    await request('POST', '/v1/topics', {name: dead, partitions: 1, ...Object.fromEntries(shared)});
+  const create = () => request('POST', '/v1/topics', {name, ...settings});
+  if (!dead) return create();
+  const shared = {
+    retention_ms: settings.retention_ms, keep_acked_ms: settings.keep_acked_ms, min_in_sync: settings.min_in_sync || undefined,
+    replication_factor: settings.replication_factor || user.default_replication_factor,
+  };
+  const existing = await findTopic(dead);
+  if (existing) {
+    const difference = firstDifference(existing, shared);
+    if (difference) throw invalid(`the dead-letter topic ${dead} exists with another ${difference}: change it, or name another topic`);
+    return create();
   }
-  return settings;
+  await request('POST', '/v1/topics', {name: dead, partitions: 1, ...shared});
+  return create().catch(async error => {
+    // After any other failure, the queue may exist.
+    if (error.status >= 400 && error.status < 500) await takeBack(dead, name).catch(() => undefined);
+    throw error;
+  });
 }
 
 /** @param {Page} page */
@@ -56,7 +98,7 @@ export function createTopic({user, sources}) {
   confirm({title: 'New topic', verb: 'Create topic', check: 'the queues', wide: true, body: () => fields}, async form => {
     const name = textOf(form, 'name');
     const given = settings.changes(form);
-    const {data} = await request('POST', '/v1/topics', {name, ...(form.has('jobs') ? await prepareJobQueue(name, given) : given)});
+    const {data} = await (form.has('jobs') ? createJobQueue(user, name, given) : request('POST', '/v1/topics', {name, ...given}));
     refreshTopics(sources);
     go('topics', data.name);
     showOutcome('good', `Created ${data.name}.`, data.warnings);

@@ -310,6 +310,17 @@ function addQueueSteps(helpers) {
     await browser.press('print');
     await browser.click('dialog[open] [name=jobs]');
     await save('new-job-queue');
+    const refused = async why => {
+      await browser.click('dialog[open] button', 'Create topic');
+      await browser.shows('dialog [role=alert]', why);
+    };
+    await call(node, 'POST', '/v1/topics', {name: 'print-dead'});
+    await refused('print-dead exists with another retention_ms');
+    await api('DELETE', 'print-dead');
+    await fill({partitions: '5000'});
+    await refused('partitions');
+    await assert.rejects(api('GET', 'print-dead'), /404/);
+    await fill({partitions: ''});
     await confirm('Create topic');
     await browser.shows('#outcome', 'Created print.');
     const [queue, dead] = [await api('GET', 'print'), await api('GET', 'print-dead')];
@@ -317,7 +328,7 @@ function addQueueSteps(helpers) {
     for (const topic of [queue, dead]) assert.deepEqual([topic.retention_ms, topic.keep_acked_ms], [0, 3600000]);
     await browser.click('.top a', 'Queues');
     for (const name of ['print', 'print-dead']) await api('DELETE', name);
-  }, /print.* 404 /);
+  }, /print.* 404 |topics .* 400 /);
 
   step('a user is offered only what its grants allow', async () => {
     await switchUser(WORKER.username, WORKER.password);
