@@ -38,18 +38,16 @@ bool needs_catch_up(const RouteSpec& spec, const http::Request& request,
 // Runs the remaining checks and then the handler. Authorization comes first, so that an
 // unauthorized caller learns nothing else. An oversized body gets 413 instead of reaching the
 // handler, except on the produce routes.
-Task<http::Response> call_handler(const RouteSpec& spec, const RequestCheck& check,
+Task<http::Response> call_handler(const RouteSpec& spec, const RouteInputs& inputs,
                                   Context& context, http::Request request) {
   const security::Caller& caller = call_of(request).caller;
   auto denied = check_right(spec.right, request, caller, *context.broker.view());
   if (denied) co_return std::move(*denied);
-  auto ignored = check.run(request);
-  if (!ignored) {
-    http::Response refusal = fail(context.env.log, "check request", ignored.error());
+  if (const Result<void> understood = check_request(inputs, request); !understood) {
+    http::Response refusal = fail(context.env.log, "check request", understood.error());
     refusal.no_store = true;
     co_return refusal;
   }
-  call_of(request).ignored_parameters = std::move(ignored.value());
   if (!spec.audit.empty()) {
     if (const std::string why = context.broker.readiness().data_lost; !why.empty()) {
       http::Response refusal =
@@ -151,7 +149,7 @@ Api::Api(Env& env, Broker& broker, operations::Admin& admin, security::Security&
       routes_(std::move(routes)) {
   for (std::size_t i = 0; i < routes_.size(); ++i) {
     router_.add(routes_[i].pattern, static_cast<int>(i), routes_[i].options);
-    checks_.emplace_back(routes_[i].pattern, !routes_[i].audit.empty());
+    inputs_.push_back(&inputs_of(routes_[i].pattern));
   }
 }
 
@@ -201,16 +199,16 @@ std::optional<http::Response> Api::refuse_browser(const http::Request& request) 
 // Deliberately not a coroutine: an extra coroutine costs as much per request as some handlers do.
 Task<http::Response> Api::dispatch(const http::Route& route, http::Request& request) {
   const RouteSpec& spec = routes_[static_cast<std::size_t>(route.id)];
-  const RequestCheck& check = checks_[static_cast<std::size_t>(route.id)];
+  const RouteInputs& inputs = *inputs_[static_cast<std::size_t>(route.id)];
   if (!spec.audit.empty() && context_->security.audit().enabled()) {
     AuditedWrite write(request, spec.audit);
     return audited(*context_, std::move(write),
-                   call_handler(spec, check, *context_, std::move(request)));
+                   call_handler(spec, inputs, *context_, std::move(request)));
   }
-  if (check.is_plain(request) && goes_straight_through(spec, *context_, request)) {
+  if (goes_straight_through(spec, *context_, request) && check_request(inputs, request)) {
     return spec.handler(*context_, std::move(request));
   }
-  return call_handler(spec, check, *context_, std::move(request));
+  return call_handler(spec, inputs, *context_, std::move(request));
 }
 
 Task<http::Response> Api::handle(http::Request&& request) {
@@ -250,9 +248,6 @@ Task<http::Response> Api::handle(http::Request&& request) {
     // The response to a write is never withheld, because the write has already happened.
     if (is_read(method) && !context_->responses.charge(response)) {
       response = ResponseBudget::refusal();
-    }
-    if (!call->ignored_parameters.empty()) {
-      response.headers.add(kIgnoredParametersHeader, call->ignored_parameters);
     }
     if (!call->notice.empty()) response.headers.add("X-Narad-Notice", call->notice);
   }

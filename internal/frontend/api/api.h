@@ -25,7 +25,7 @@ namespace narad::api {
 
 class Fanout;
 struct Context;
-class RequestCheck;
+struct RouteInputs;
 struct RouteSpec;
 
 class Api {
@@ -63,8 +63,8 @@ class Api {
 
   std::unique_ptr<Context> context_;
   http::Router router_;
-  std::vector<RouteSpec> routes_;     // by route id
-  std::vector<RequestCheck> checks_;  // by route id
+  std::vector<RouteSpec> routes_;           // by route id
+  std::vector<const RouteInputs*> inputs_;  // by route id
 };
 
 }  // namespace narad::api

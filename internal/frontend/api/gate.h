@@ -37,12 +37,8 @@ struct Call {
   mutable std::vector<std::string> details;  // for the audit log
   // True if the client was told that the write may or may not have been applied.
   mutable bool outcome_unknown = false;
-  mutable std::string ignored_parameters;  // for the response header that names them
-  mutable std::string notice;              // for X-Narad-Notice
+  mutable std::string notice;  // for X-Narad-Notice
 
-  void add_ignored(std::string_view name) const {
-    ignored_parameters.append(ignored_parameters.empty() ? "" : ", ").append(name);
-  }
   // Says that a request which succeeds may not do what its sender expects. `text` must be ASCII.
   void add_notice(std::string_view text) const {
     notice.append(notice.empty() ? "" : "; ").append(text);

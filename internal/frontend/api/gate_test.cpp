@@ -109,7 +109,7 @@ TEST(Login, HealthAndMetrics_NeedNoneAndIgnoreWhatIsSent) {
   Secured f;
   for (const char* header : {"", "garbled", "Basic YWRtaW46bm8="}) {
     f.headers["Authorization"] = header;
-    for (const char* path : {"/healthz", "/readyz", "/healthz?x=1"}) {
+    for (const char* path : {"/healthz", "/readyz", "/healthz?trace_id=1"}) {
       EXPECT_EQ(f.get(path).status, 200) << path << header;
     }
     for (const char* path : {"/healthz/", "//healthz", "/healthzz", "/Healthz", "/%68ealthz",

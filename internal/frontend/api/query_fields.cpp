@@ -224,19 +224,7 @@ Result<ProduceQuery> parse_produce_query(http::Query query) {
 }
 
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query) {
-  for (const std::string_view name : {"key", "deduplication_id"}) {
-    if (query.count(name) == 0) continue;
-    return bad_input(cat(name, " is not allowed in the query of a batch: set it on each record"));
-  }
   return produce_partition(query);
-}
-
-Result<void> check_json_batch_query(http::Query query) {
-  for (const std::string_view name : {"key", "partition", "deduplication_id"}) {
-    if (query.count(name) == 0) continue;
-    return bad_input(cat(name, " is not allowed in the query of a batch: set it on each message"));
-  }
-  return ok();
 }
 
 Result<ConsumeQuery> parse_consume_query(http::Query query, const Options& options) {
@@ -334,7 +322,7 @@ Result<Settlement> parse_settlement(const http::Query& query) {
   NARAD_TRY(single(query, "delay"));
   fields.delay = given(query, "delay");
   fields.visibility = given(query, "visibility");
-  // check_clear_outcome() refuses the reason of an ack. An extend or a release ignores it.
+  // check_clear_outcome() refuses the reason of any other mode.
   if (fields.mode == SettleMode::reject || fields.mode == SettleMode::nack)
     fields.reason = given(query, "reason");
   NARAD_TRY(fields.late, parse_switch(query, "late"));
@@ -348,10 +336,9 @@ Result<void> check_clear_outcome(const http::Query& query) {
   if (mode == "" || (!mode && extend == ""))
     return bad_input(
         "mode is empty, so nothing was settled: give ack, extend, nack, release or reject");
-  const bool acks = mode ? mode == "ack" : extend.value_or("false") == "false";
-  if (acks && given(query, "reason"))
-    return bad_input(
-        "an ack takes no reason, so nothing was settled: add mode=nack or mode=reject");
+  const bool fails = mode ? mode == "nack" || mode == "reject" : extend == "0";
+  if (!fails && given(query, "reason"))
+    return bad_input("only mode=nack and mode=reject take a reason, so nothing was settled");
   return ok();
 }
 

@@ -39,10 +39,8 @@ Result<Schedule> parse_schedule(const http::Query& query);
 // Returns 0 for a time in the past, and fails for one beyond kMessageDelayMax.
 Result<std::chrono::milliseconds> delay_until(UnixMillis due, UnixMillis now);
 Result<ProduceQuery> parse_produce_query(http::Query query);
-// Parses `partition` for a batch. `key` is refused, because each record has its own.
+// Parses `partition` for a batch.
 Result<std::optional<std::uint64_t>> parse_batch_query(http::Query query);
-// Refuses `key` and `partition` for `produce/batch`, where each message has its own.
-Result<void> check_json_batch_query(http::Query query);
 
 struct ConsumeQuery {
   std::optional<std::uint64_t> partition;
@@ -73,7 +71,7 @@ Result<Settlement> resolve_settlement(const SettleFields& fields);
 // Parses `mode` or `extend`, and the other SettleFields.
 Result<Settlement> parse_settlement(const http::Query& query);
 Result<SettleQuery> parse_settle_query(http::Query query);
-// Refuses a query that would ack although its sender may have meant a failure.
+// Refuses a query that reports no failure although its sender may have meant one.
 Result<void> check_clear_outcome(const http::Query& query);
 
 // The conditions of a search or a redrive, in the query or in the body.

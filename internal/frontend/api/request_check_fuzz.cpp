@@ -1,6 +1,6 @@
 // Fuzzes the check of requests. The input is "METHOD TARGET BODY", and after an empty line the
-// names of header fields. The errors and the header must stay small, and the fast path must pass
-// only what the full check passes.
+// names of header fields. The errors must stay small, and a request that passes has no parameter
+// that its route lacks.
 #include <algorithm>
 
 #include "internal/frontend/api/request_check.h"
@@ -33,14 +33,14 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   request.match = router.match(request.method, request.path());
   if (request.match.route == nullptr) return 0;
   const api::RouteSpec& route = routes[static_cast<std::size_t>(request.match.route->id)];
-  const api::RequestCheck check(route.pattern, !route.audit.empty());
-  const Result<std::string> ignored = check.run(request);
-  if (check.is_plain(request)) NARAD_ASSERT(ignored.has_value() && ignored.value().empty());
-  if (!ignored) {
-    NARAD_ASSERT(ignored.error().text().size() < 500);
+  const api::RouteInputs& inputs = api::inputs_of(route.pattern);
+  if (const Result<void> understood = api::check_request(inputs, request); !understood) {
+    NARAD_ASSERT(understood.error().text().size() < 500);
     return 0;
   }
-  NARAD_ASSERT(ignored.value().size() < 2100);
-  NARAD_ASSERT(std::ranges::all_of(ignored.value(), [](char c) { return c >= ' ' && c < 0x7f; }));
+  for (const std::string& name : http::Query(request.query()).names()) {
+    NARAD_ASSERT(name == "trace_id" ||
+                 std::ranges::count(inputs.query, name, &api::RouteInputs::Parameter::name) > 0);
+  }
   return 0;
 }

@@ -5,7 +5,6 @@
 
 #include "internal/frontend/api/api_for_test.h"
 #include "internal/frontend/api/routes.h"
-#include "internal/frontend/api/spelling.h"
 
 namespace narad::api {
 namespace {
@@ -44,24 +43,6 @@ std::string example_request(std::string_view pattern) {
   return line;
 }
 
-TEST(Spelling, Variants_ResembleTheName) {
-  for (const char* name : {"dryRun", "DRY-RUN", "dry_rnu", "dry_ru", "dry_runn", "amp;dry_run",
-                           "x-dry-run", "dry_run[]", "is_dry_run"}) {
-    EXPECT_TRUE(Spelling(name).resembles("dry_run")) << name;
-  }
-  for (const char* name : {"nodes", "node_id", "nod"})
-    EXPECT_TRUE(Spelling(name).resembles("node"));
-  EXPECT_TRUE(Spelling("hold").resembles("hold_ms"));
-}
-
-TEST(Spelling, OtherWords_DoNotResembleIt) {
-  EXPECT_FALSE(Spelling("note").resembles("node"));
-  EXPECT_FALSE(Spelling("request_id").resembles("id"));
-  EXPECT_FALSE(Spelling("api_key").resembles("key"));
-  EXPECT_FALSE(Spelling("t").resembles("to"));
-  EXPECT_FALSE(Spelling("").resembles("to"));
-}
-
 TEST(RequestCheck, NackOrDelayThatWouldBeIgnored_SettlesNothing) {
   CheckedFixture f;
   for (const char* more :
@@ -92,6 +73,8 @@ TEST(RequestCheck, NackOrDelayThatWouldBeIgnored_SettlesNothing) {
         "&extend=0&retry_after=5",
         "&extend=0&requeue=false",
         "&extend=0&mode=ack",
+        "&mode=release&reason=failed",
+        "&extend=1&reason=failed",
         "&extend=1&visibility_timeout_ms=9000"}) {
     f.expect_refused(cat(kAckOfOne, more));
   }
@@ -108,18 +91,13 @@ TEST(RequestCheck, NackOrDelayThatWouldBeIgnored_SettlesNothing) {
   f.expect_refused(cat(kAckOfOne, " compressed"), "must not have a body");
 }
 
-TEST(RequestCheck, RedundantOrHarmlessPartsOfAnAck_AreAccepted) {
+TEST(RequestCheck, PartsOfAnAckThatAskForNothingElse_AreAccepted) {
   CheckedFixture f;
   for (const char* more :
-       {"&mode=ack", "&topic=t&partition=0&offset=0", "&worker=w1&request_id=7", " {}", " null",
-        "&receipt_handle=0:0:1", "&extend=0&mode=nack", "&extend=0&reason=failed",
-        R"(&extend=0&delay=1s {"delay":"1s"})",
-        R"( {"topic":"t","offset":0,"payload":{"mode":"nack"},"receipt_handle":"0:0:1"})"}) {
+       {"&mode=ack", "&%6Dode=ack", "&&trace_id=7&", " {}", " { }\n", " null",
+        "&receipt_handle=0%3A0%3A1", "&extend=0&mode=nack", "&extend=0&reason=failed"}) {
     EXPECT_EQ(f.send(cat(kAckOfOne, more)).status, 204) << more;
   }
-  EXPECT_EQ(
-      f.send(R"(POST /v1/topics/t/ack:batch?extend=0 {"mode":"nack","handles":["0:0:1"]})").status,
-      200);
 }
 
 TEST(RequestCheck, ProduceOrConsumeThatWouldDoSomethingElse_IsRefused) {
@@ -130,7 +108,7 @@ TEST(RequestCheck, ProduceOrConsumeThatWouldDoSomethingElse_IsRefused) {
         "POST /v1/topics/t/produce?encoding=base64 eA==",
         R"(POST /v1/topics/t/produce:batch?Key=a {"value":1})",
         "GET /v1/topics/t/consume?partition=0&ofset=1", "GET /v1/topics/t/consume?peek=1",
-        "GET /v1/topics/t/consume?partition=0&from=0",
+        "GET /v1/topics/t/consume?wiat=5s", "GET /v1/topics/t/consume?partition=0&from=0",
         "GET /v1/topics/t/consume?partition=0&partition=1",
         "GET /v1/topics/t/consume?partition=%zz", "GET /v1/topics/t/consume?local_only=yes",
         "GET /v1/topics/t/consume partition=1"}) {
@@ -148,6 +126,7 @@ TEST(RequestCheck, ChangeWhoseScopeOrConditionWouldBeIgnored_ChangesNothing) {
                            R"(POST /v1/topics?partitions=9 {"name":"u"})",
                            R"(PATCH /v1/topics/t?retention=7 {"partitions":9})",
                            R"(POST /v1/cluster/moves/pause {"node":"n2"})",
+                           R"(PATCH /v1/topics/t?key=noisy {"paused":true})",
                            "POST /v1/cluster/moves/pause n2",
                            "POST /v1/cluster/moves/pause?node_id=n2",
                            "POST /v1/cluster/moves/resume?topic=t",
@@ -169,18 +148,7 @@ TEST(RequestCheck, ChangeWhoseScopeOrConditionWouldBeIgnored_ChangesNothing) {
   f.expect_refused("POST /v1/cluster/members/n2/decommission", "Override");
 }
 
-TEST(RequestCheck, HarmlessParameterGivenTwice_KeepsItsFirstValueAndIsReported) {
-  CheckedFixture f;
-  const http::Response consumed = f.send("GET /v1/topics/t/consume?max=2&max=9");
-  EXPECT_EQ(consumed.headers.get(kIgnoredParametersHeader), "max");
-  ASSERT_EQ(f.broker.consumes.size(), 1u);
-  EXPECT_EQ(f.broker.consumes[0].max, 2u);
-  const http::Response listed = f.send("GET /v1/topics?limit=5&limit=bad");
-  EXPECT_EQ(listed.status, 200);
-  EXPECT_EQ(listed.headers.get(kIgnoredParametersHeader), "limit");
-}
-
-TEST(RequestCheck, EveryParameterOfEveryRoute_IsRefusedWhenAmbiguousOrInTheBody) {
+TEST(RequestCheck, EveryParameterOfEveryRoute_IsRefusedWhenAmbiguousOrMisplaced) {
   CheckedFixture f;
   std::size_t parameters = 0;
   for (const RouteSpec& route : route_table({})) {
@@ -188,53 +156,43 @@ TEST(RequestCheck, EveryParameterOfEveryRoute_IsRefusedWhenAmbiguousOrInTheBody)
     const std::string line = example_request(route.pattern);
     for (const RouteInputs::Parameter& p : inputs.query) {
       ++parameters;
-      const bool consumes = line.ends_with("/consume");
-      if (consumes ? p.name == "partition" || p.name == "offset" : !line.starts_with("GET ")) {
-        f.expect_refused(cat(line, '?', p.name, "=1&", p.name, "=0"), "more than once");
-      }
+      f.expect_refused(cat(line, '?', p.name, "=1&", p.name, "=0"), "more than once");
       f.expect_refused(cat(line, '?', p.name, "=%z"), "bad percent escape");
       if (inputs.reads_body) continue;
-      f.expect_refused(cat(line, ' ', p.name, "=1"), "belongs in the query");
-      f.expect_refused(cat(line, " {\"", p.name, "\":1}"), "belongs in the query");
+      f.expect_refused(cat(line, ' ', p.name, "=1"), "must not have a body");
+      f.expect_refused(cat(line, " {\"", p.name, "\":1}"), "must not have a body");
     }
     for (const std::string& field : inputs.body_fields) {
-      f.expect_refused(cat(line, '?', field, "=7 {}"), "nothing was changed");
+      f.expect_refused(cat(line, '?', field, "=7 {}"), "belongs in the JSON body");
     }
   }
   EXPECT_GT(parameters, 50u);
 }
 
-TEST(RequestCheck, HarmlessParameter_IsNamedByEveryRoute) {
+TEST(RequestCheck, UnknownParameter_IsRefusedByEveryRoute) {
+  CheckedFixture f;
   for (const RouteSpec& route : route_table({})) {
-    CheckedFixture f;
     const std::string line = example_request(route.pattern);
-    const std::string limit = line == "GET /v1/backlog" ? "&limit=0" : "";  // it has no source
-    const bool strict = line == "POST /v1/topics/t/purge" || line == "POST /v1/topics/t/discard" ||
-                        line == "POST /v1/topics/t/redrives" || line == "POST /v1/cluster/import" ||
-                        line == "DELETE /v1/topics/t/messages/t" || line.ends_with("/reschedule") ||
-                        line.starts_with("POST /v1/cluster/store/") || line.ends_with("/give-up") ||
-                        line.ends_with("/release-fork");
-    const auto response =
-        f.send(cat(line, "?trace_id=1", strict ? "" : "&_=2", "&trace_id=3", limit));
-    EXPECT_EQ(response.headers.get(kIgnoredParametersHeader), strict ? "trace_id" : "trace_id, _")
-        << line;
+    f.expect_refused(cat(line, "?trace_id=1&tenant=2"), R"(unknown query parameter \"tenant\")");
+    EXPECT_EQ(f.send(cat(line, "?_")).headers.get("X-Narad-Reason"), "nothing_changed") << line;
   }
 }
 
-TEST(RequestCheck, IgnoredNames_AreEscapedAndBounded) {
+TEST(RequestCheck, TraceId_IsAcceptedByEveryRoute) {
+  for (const RouteSpec& route : route_table({})) {
+    http::Request request;
+    request.target = "/?trace_id=1&trace_id=2";
+    EXPECT_TRUE(check_request(inputs_of(route.pattern), request)) << route.pattern;
+  }
+}
+
+TEST(RequestCheck, LongNameOrLongQuery_GetsAShortError) {
   CheckedFixture f;
-  const auto named = [&f](const std::string& query) {
-    const auto response = f.post("/v1/topics/t/produce?" + query, "x");
-    EXPECT_EQ(response.status, 202);
-    return std::string(response.headers.get(kIgnoredParametersHeader).value_or("none"));
-  };
-  EXPECT_EQ(named("key=a&partition=0"), "none");
-  EXPECT_EQ(named("tenant=a"), "tenant");
-  EXPECT_EQ(named("a%0D%0Ab,%FF=1"), "a%0D%0Ab%2C%FF");
-  EXPECT_EQ(named(std::string(5000, 'n')), std::string(64, 'n') + "...");
-  EXPECT_EQ(named("a&b&c&d&e&f&g&h&i&j&k&l"), "a, b, c, d, e, f, g, h, i, j, ...");
+  EXPECT_EQ(f.error(f.get("/v1/topics?" + std::string(5000, 'n'))),
+            cat("unknown query parameter \"", std::string(64, 'n'),
+                "...\": the query of this route takes limit, page_token; nothing was changed"));
   std::string many;
-  for (int i = 0; i < 257; ++i) many += "a&";
+  for (int i = 0; i < 257; ++i) many += "limit=1&";
   EXPECT_EQ(f.error(f.get("/v1/topics?" + many)), "a query may have at most 256 parameters");
 }
 
@@ -271,37 +229,11 @@ TEST(ErrorSize, LargeInput_IsNotRepeated) {
   expect_small(cat("POST /v1/topics/t/produce:batch {\"", large, "\":1}"));
 }
 
-TEST(RequestCheck, UnknownParameterOfAPurgeOrARedrive_IsRefused) {
-  CheckedFixture f;
-  for (const char* route : {"POST /v1/topics/t/purge?", "POST /v1/topics/t/redrives?"}) {
-    for (const char* name : {"state", "limit", "id", "tenant"}) {
-      f.expect_refused(cat(route, name, "=2"), name);
-    }
-    EXPECT_THAT(f.send(cat(route, "trace_id=7")).body,
-                ::testing::Not(::testing::HasSubstr("trace_id")));
-  }
-}
-
-TEST(RequestCheck, SearchConditionOfAConsume_IsRefused) {
-  CheckedFixture f;
-  for (const char* route : {"GET /v1/topics/t/consume?", "POST /v1/topics/t/consume?"}) {
-    for (const char* name : {"key", "source", "reason", "contains", "cause"})
-      f.expect_refused(cat(route, name, "=x"), cat("cannot select messages by ", name));
-  }
-}
-
 TEST(RequestCheck, DiscardThatLacksOrLosesACondition_IsRefused) {
   CheckedFixture f;
   for (const char* query : {"", "state=ready", "key=", "key=k&reason=", "key=k&state=",
                             "key=k&partition=", "key=k&reasn=x", "key=a&key=b", "cause=0"})
     EXPECT_EQ(f.send(cat("POST /v1/topics/t/discard?", query)).status, 400) << query;
-}
-
-TEST(RequestCheck, FilterOfADeletion_IsRefused) {
-  CheckedFixture f;
-  for (const char* name : {"id", "state", "partitions"})
-    f.expect_refused(cat("DELETE /v1/topics/t?", name, "=2"), name);
-  EXPECT_EQ(f.send("DELETE /v1/topics/t?ticket=2").status, 204);
 }
 
 TEST(RequestCheck, RedriveToAnEmptyName_IsRefused) {
@@ -318,13 +250,13 @@ TEST(RequestCheck, DryRunOrFilterInAHeaderField_IsRefused) {
   }
 }
 
-TEST(RequestCheck, ProduceThatAsksForWhatItWouldNotGet_IsRefused) {
-  CheckedFixture f;
-  for (const char* name : {"deliver_after", "runAt", "ttl", "after", "message_id"})
-    f.expect_refused(cat("POST /v1/topics/t/produce?", name, "=5 {}"), "is not supported");
-  f.expect_refused("POST /v1/topics/t/produce?Priority=5 {}", "write priority");
-  f.headers["X-Narad-Delay"] = "5s";
-  f.expect_refused("POST /v1/topics/t/produce {}", "write delay=30s");
+TEST(RequestCheck, DelayInAHeaderField_IsRefused) {
+  for (const char* field : {"x-narad-delay", "X-Delay"}) {
+    CheckedFixture f;
+    f.headers[field] = "5s";
+    f.expect_refused("POST /v1/topics/t/produce {}", field);
+    f.expect_refused(cat(kAckOfOne, "&mode=nack"), field);
+  }
 }
 
 }  // namespace

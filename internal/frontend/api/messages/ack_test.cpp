@@ -10,8 +10,8 @@ TEST(Ack, Modes_FollowExtend) {
   f.topic("orders");
   const std::string base = "/v1/topics/orders/ack?receipt_handle=2%3A0%3A17";
   for (const char* more : {"", "&extend=false", "&extend=true", "&extend=1", "&extend=0",
-                           "&extend=0&extend=0", "&other=%zz"}) {
-    const auto response = f.post(base + more, "a body that nobody reads");
+                           "&extend=0&extend=0", "&trace_id=7"}) {
+    const auto response = f.post(base + more);
     EXPECT_EQ(response.status, 204) << more;
     EXPECT_EQ(response.body, "");
   }
@@ -35,10 +35,7 @@ TEST(Ack, NackInTheWrongPlace_IsRefusedInsteadOfAcking) {
   }
   EXPECT_EQ(f.post(base + "&nack=true").status, 400);
   EXPECT_TRUE(f.broker.settled.empty());
-  for (const char* body : {"{}", R"({"extend":false})", R"({"mode":"ack","note":1})"}) {
-    EXPECT_EQ(f.post(base, body).status, 204) << body;
-  }
-  EXPECT_EQ(f.post(base + "&extend=0", R"({"extend":0})").status, 204);
+  EXPECT_EQ(f.post(base, "{}").status, 204);
 }
 
 TEST(Ack, Checks_RunInOrder) {

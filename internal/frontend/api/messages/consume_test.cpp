@@ -475,15 +475,11 @@ TEST(ConsumeWithAcks, RefusedRequest_AcksAndLeasesNothing) {
   EXPECT_TRUE(f.broker.consumes.empty());
 }
 
-TEST(ConsumeWithAcks, Get_NeverAcksAndSaysSo) {
+TEST(ConsumeWithAcks, Get_RefusesAcks) {
   Fixture f;
   f.topic("t");
-  const auto response = f.call(http::Method::get, cat(kConsume, "?ack=0:1:2"), kOneAck);
-  EXPECT_EQ(response.status, 204);
-  EXPECT_FALSE(response.headers.get("X-Narad-Acked"));
-  EXPECT_EQ(response.headers.get("X-Narad-Ignored-Parameters"), "ack");
-  EXPECT_EQ(f.call(http::Method::get, kConsume, kOneAck).headers.get("X-Narad-Ignored-Parameters"),
-            "ack");
+  EXPECT_EQ(f.get(cat(kConsume, "?ack=0:1:2")).status, 400);
+  EXPECT_EQ(f.call(http::Method::get, kConsume, kOneAck).status, 400);
   EXPECT_TRUE(f.broker.settled.empty());
 }
 

@@ -102,7 +102,15 @@ TEST(ProduceOnce, IdempotencyKey_IsTheDeduplicationIdOfASingleMessage) {
   EXPECT_TRUE(f.produce("once/produce").headers.get("X-Narad-Duplicate"));
   EXPECT_THAT(outcome_text(f.produce("once/produce/batch", R"({"messages":[{"payload":1}]})")),
               fails_with(400, "Idempotency-Key"));
-  EXPECT_EQ(f.produce("plain/produce").status, 202);
+}
+
+TEST(ProduceOnce, IdempotencyKeyWithoutAWindow_IsRefused) {
+  OrderingFixture f;
+  f.headers["Idempotency-Key"] = "pay-7";
+  EXPECT_THAT(outcome_text(f.produce("plain/produce")), fails_with(400, "no deduplication window"));
+  EXPECT_THAT(outcome_text(f.produce("plain/produce/batch", R"({"messages":[{"payload":1}]})")),
+              fails_with(400, "Idempotency-Key"));
+  EXPECT_TRUE(f.broker.produced.empty());
 }
 
 TEST(ProduceOnce, BothJsonBatches_ListTheirDuplicates) {

@@ -24,6 +24,7 @@ using Records = std::vector<BatchRecord>;
 // A batch larger than this is parsed in a blocking job instead of on the loop.
 constexpr std::size_t kParseInlineBytesMax = 1 << 20;
 constexpr std::string_view kMessageIdHeader = "X-Narad-Message-Id";
+constexpr std::string_view kIdempotencyKeyHeader = "Idempotency-Key";
 
 Result<void> check_partition(const Destination& to, std::optional<std::uint64_t> partition) {
   if (partition) {
@@ -70,26 +71,28 @@ std::string accepted_body(const Destination& to, const Records& records) {
   return std::move(body) + "]}\n";
 }
 
-// On a topic with a window, it stands in for deduplication_id.
-constexpr std::string_view kIdempotencyKeyHeader = "Idempotency-Key";
+// Lets the header Idempotency-Key stand in for a missing deduplication_id.
+Result<void> apply_idempotency_key(const http::Headers& headers, const Destination& to,
+                                   BatchRecord& record) {
+  const std::optional<std::string_view> key = headers.get(kIdempotencyKeyHeader);
+  if (!key) return ok();
+  if (!to.ordering().deduplicates()) {
+    return bad_input(
+        "this topic has no deduplication window, so Idempotency-Key would have no effect: leave it "
+        "out, or create a topic with deduplication_window_ms");
+  }
+  if (!record.deduplication_id.empty()) return ok();
+  if (const auto valid = check_deduplication_id(*key); !valid)
+    return valid.error().with_context(std::string(kIdempotencyKeyHeader));
+  record.deduplication_id = *key;
+  return ok();
+}
 
-// Names the parts of an accepted request that have no effect in its topic.
-void note_unused_parts(const http::Request& request, const Topic& topic, bool is_prioritized) {
-  const Call& call = call_of(request);
-  if (!topic.ordering.deduplicates() && request.headers.get(kIdempotencyKeyHeader)) {
-    call.add_ignored(kIdempotencyKeyHeader);
-    call.add_notice(
-        "Idempotency-Key has no effect, because the topic has no deduplication window: send the "
-        "same X-Narad-Message-Id with each attempt, so that workers can recognize a repeat");
-  }
+// Gives a notice if the priority of an accepted request has no effect in its topic.
+void note_unused_priority(const http::Request& request, const Topic& topic) {
   // A child may be fair.
-  if (is_prioritized && !topic.fair && topic.children.empty())
-    call.add_notice("priority has no effect, because the topic is not fair");
-  if (!call.ignored_parameters.empty() && http::Query(request.query()).count("id") > 0) {
-    call.add_notice(
-        "id in the query has no effect: send a UUID in X-Narad-Message-Id, or as id in each "
-        "message of a batch");
-  }
+  if (!topic.fair && topic.children.empty())
+    call_of(request).add_notice("priority has no effect, because the topic is not fair");
 }
 
 bool has_priority(const BatchRecord& record) {
@@ -175,6 +178,11 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
   if (request.headers.get(kMessageIdHeader))
     co_return http::error_response(400,
                                    "a batch takes no X-Narad-Message-Id: set id on each message");
+  if (request.headers.get(kIdempotencyKeyHeader)) {
+    co_return http::error_response(400,
+                                   "a batch takes no Idempotency-Key: in a topic with a "
+                                   "deduplication window, set deduplication_id on each message");
+  }
   if (const auto fields = formats::parse_header_fields(request.headers);
       !fields || !fields.value().empty()) {
     co_return http::error_response(
@@ -220,11 +228,8 @@ Task<http::Response> accept_batch(Context& context, http::Request& request, Batc
     const auto admitted = co_await admit_delayed(context, to.value(), *records);
     if (!admitted) co_return fail(log, "produce", admitted.error());
   }
-  if (to.value().ordering().deduplicates() && request.headers.get(kIdempotencyKeyHeader)) {
-    co_return http::error_response(
-        400, "a batch takes no Idempotency-Key: set deduplication_id on each message");
-  }
-  note_unused_parts(request, to.value().row->topic, std::ranges::any_of(*records, has_priority));
+  if (std::ranges::any_of(*records, has_priority))
+    note_unused_priority(request, to.value().row->topic);
   const auto accepted = co_await accept(context, to.value(), *records, now);
   if (!accepted) co_return accept_failed(log, to.value(), accepted.error());
   co_return http::json_response(202, accepted_body(to.value(), *records));
@@ -281,13 +286,8 @@ Task<http::Response> produce(Context& context, http::Request request) {
     if (const auto& invalid = checked.value()) co_return fail(log, "produce", invalid->error);
     std::swap(shared->front().value, record.value);
   }
-  if (const auto key = request.headers.get(kIdempotencyKeyHeader);
-      key && to.value().ordering().deduplicates() && record.deduplication_id.empty()) {
-    if (const auto valid = check_deduplication_id(*key); !valid)
-      co_return fail(log, "produce",
-                     valid.error().with_context(std::string(kIdempotencyKeyHeader)));
-    record.deduplication_id = *key;
-  }
+  if (const auto applied = apply_idempotency_key(request.headers, to.value(), record); !applied)
+    co_return fail(log, "produce", applied.error());
   if (const auto valid = check_for_topic(context, to.value(), record); !valid)
     co_return fail(log, "produce", valid.error());
   if (const auto added = apply_priority(request, {&record, 1}); !added)
@@ -300,7 +300,7 @@ Task<http::Response> produce(Context& context, http::Request request) {
     const auto admitted = co_await admit_delayed(context, to.value(), {&record, 1});
     if (!admitted) co_return fail(log, "produce", admitted.error());
   }
-  note_unused_parts(request, to.value().row->topic, has_priority(record));
+  if (has_priority(record)) note_unused_priority(request, to.value().row->topic);
   const auto accepted = co_await accept(context, to.value(), {&record, 1}, now);
   if (!accepted) co_return accept_failed(log, to.value(), accepted.error());
   http::Response response = http::empty_response(202);
@@ -329,8 +329,6 @@ Task<http::Response> produce_batch(Context& context, http::Request request) {
 }
 
 Task<http::Response> produce_json_batch(Context& context, http::Request request) {
-  const auto allowed = check_json_batch_query(http::Query(request.query()));
-  if (!allowed) co_return fail(context.env.log, "produce", allowed.error());
   const BatchHead head;
   co_return co_await accept_batch(context, request, head);
 }

@@ -38,7 +38,7 @@ TEST(QueueFields, SingleProduce_KeepsHeadersAndTheDelayAndReturnsTheId) {
   EXPECT_GT(f.attributes(0).delay->due, f.broker.produced[0]->accepted_at.plus(30'000));
 }
 
-TEST(QueueFields, PartsOfAProduceWithoutAnEffect_GetANotice) {
+TEST(QueueFields, PriorityWithoutAnEffect_GetsANotice) {
   QueueFixture f;
   const auto notice = [&f](const std::string& query) {
     return std::string(f.produce(query).headers.get("X-Narad-Notice").value_or("none"));
@@ -227,7 +227,7 @@ TEST(QueueFields, SnoozeAndANackWithAnyReason_AreAccepted) {
   QueueFixture f;
   for (const std::string& query :
        {std::string("mode=release&delay=1s"), cat("mode=nack&reason=", std::string(300, 'x')),
-        std::string("extend=0&reason=%ff"), std::string("extend=0&Reason=x")})
+        std::string("extend=0&reason=%ff")})
     EXPECT_EQ(f.post(base + query).status, 204) << query;
 }
 
