@@ -253,7 +253,8 @@ void Cluster::observe() {
     if (!machine(node).up() || !machine(node).component<Process>().runs) continue;
     metastore::ViewPtr view = machine(node).component<Process>().node.broker().view();
     if (newest_ && view->applied <= newest_->applied) continue;
-    if (newest_ && view->feature_level > newest_->feature_level && has_faults_to_come &&
+    if (newest_ && newest_->feature_level == kOldestServedLevel &&
+        view->feature_level > kOldestServedLevel && has_faults_to_come &&
         plan.option("old_members", 0) > 0)
       judge.reach.hit("seen: a raise of the feature level under load");
     newest_ = std::move(view);
