@@ -488,7 +488,7 @@ TEST_F(LiveBackup, RestoreThatIsKilledAtAnyStep_ReportsAllNotes) {
   begin_backups();
   ASSERT_TRUE(call(http::Method::patch, "/v1/topics/orders", R"({"paused":true})"));
   ASSERT_TRUE(call(http::Method::post, "/v1/cluster/import", R"({"users":[{"username":"app"}]})"));
-  ASSERT_TRUE(back_up().is_finished);
+  ASSERT_TRUE(back_up({.patterns = {}, .secrets = backup::Secrets::left_out}).is_finished);
   for (int fatal_save = 1; fatal_save <= 4; ++fatal_save) {
     remove({"orders"});
     ASSERT_TRUE(call(http::Method::delete_, "/v1/users/app"));

@@ -71,7 +71,7 @@ TEST(ProtectedTopic, Import_TurnsItOnButNeverOff) {
 
 TEST(ProtectedTopic, Owner_MayProtectButNeitherLiftThatNorBindTheParentOfAnother) {
   SecuredFixture f;
-  f.add("ana", {});
+  f.add("ana", {{GrantAction::create, {"*"}}});
   f.as("admin");
   f.topic("t");
   f.topic("p");

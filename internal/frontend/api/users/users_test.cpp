@@ -321,11 +321,12 @@ TEST(SetGrants, Refusals_AreInTheOrderOfTheContract) {
   EXPECT_EQ(f.put("/v1/users/svc/grants", "{").status, 403) << "admin first";
   f.as("deputy");
   EXPECT_EQ(f.put("/v1/users/deputy/grants", "{").status, 400) << "then the body";
-  EXPECT_EQ(f.put("/v1/users/deputy/grants", "{}").status, 403) << "then the own account";
+  EXPECT_EQ(f.put("/v1/users/deputy/grants", R"({"grants":[]})").status, 403)
+      << "then the own account";
   EXPECT_EQ(f.put("/v1/users/nobody/grants", R"({"grants":[{"action":"admin"}]})").status, 403)
       << "then delegation";
-  EXPECT_EQ(f.put("/v1/users/nobody/grants", "{}").status, 404);
-  EXPECT_EQ(f.put("/v1/users/admin/grants", "{}").status, 403) << "root last";
+  EXPECT_EQ(f.put("/v1/users/nobody/grants", R"({"grants":[]})").status, 404);
+  EXPECT_EQ(f.put("/v1/users/admin/grants", R"({"grants":[]})").status, 403) << "root last";
 }
 
 TEST(SetPassword, ByTheUser_NeedsTheCurrentOne) {
@@ -385,7 +386,7 @@ TEST(Users, RivalThatIsFaster_IsCheckedAgain) {
 TEST(Users, NoLeader_Is503WithTheContractsSentence) {
   Users f;
   f.broker.refuse_write = Error(Errc::unavailable, "no leader");
-  const auto response = f.put("/v1/users/svc/grants", "{}");
+  const auto response = f.put("/v1/users/svc/grants", R"({"grants":[]})");
   EXPECT_EQ(response.status, 503);
   EXPECT_EQ(f.error(response), "control plane temporarily unavailable: no leader");
   EXPECT_EQ(f.remove("/v1/users/svc").status, 503);
