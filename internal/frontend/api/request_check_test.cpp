@@ -53,6 +53,7 @@ TEST(RequestCheck, NackOrDelayThatWouldBeIgnored_SettlesNothing) {
         R"( {"action":"nack"})",
         R"( {"options":{"requeue":true}})",
         R"( {"receipt_handles":["0:1:1"]})",
+        R"( {"topic":"t","payload":1,"receipt_handle":"0:0:1"})",
         R"( ["nack"])",
         " --b\r\nContent-Disposition: form-data; name=\"extend\"\r\n\r\n0\r\n--b--",
         "&mode=nack&extend=false",
@@ -189,8 +190,8 @@ TEST(RequestCheck, TraceId_IsAcceptedByEveryRoute) {
 TEST(RequestCheck, LongNameOrLongQuery_GetsAShortError) {
   CheckedFixture f;
   EXPECT_EQ(f.error(f.get("/v1/topics?" + std::string(5000, 'n'))),
-            cat("unknown query parameter \"", std::string(64, 'n'),
-                "...\": the query of this route takes limit, page_token; nothing was changed"));
+            cat(R"(unknown query parameter \")", std::string(64, 'n'),
+                R"(...\": the query of this route takes limit, page_token; nothing was changed)"));
   std::string many;
   for (int i = 0; i < 257; ++i) many += "limit=1&";
   EXPECT_EQ(f.error(f.get("/v1/topics?" + many)), "a query may have at most 256 parameters");

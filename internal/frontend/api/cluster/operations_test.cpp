@@ -650,7 +650,7 @@ TEST(DryRun, Unsupported_Is400OnEveryRouteThatChangesTheCluster) {
                           : method == "PUT"   ? f.put(target, "")
                           : method == "PATCH" ? f.patch(target, "")
                                               : f.remove(target);
-    EXPECT_THAT(f.error(response), ::testing::StartsWith(R"(unknown query parameter "dry_run")"))
+    EXPECT_THAT(f.error(response), ::testing::StartsWith(R"(unknown query parameter \"dry_run\")"))
         << pattern;
     EXPECT_EQ(response.status, 400) << pattern;
     ++routes;

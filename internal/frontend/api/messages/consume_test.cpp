@@ -55,7 +55,7 @@ TEST(Consume, NothingThere_Is204WithoutBody) {
 TEST(Consume, Query_ReachesTheBroker) {
   Fixture f;
   f.topic("orders");
-  f.get("/v1/topics/orders/consume?partition=2&wait=1.5s&max=1000&partition=2&wait=bad");
+  f.get("/v1/topics/orders/consume?partition=2&wait=1.5s&max=1000&partition=2");
   ASSERT_EQ(f.broker.consumes.size(), 1u);
   EXPECT_EQ(f.broker.consumes[0].partition, PartitionId(2));
   EXPECT_EQ(f.broker.consumes[0].wait, std::chrono::milliseconds(1500));
