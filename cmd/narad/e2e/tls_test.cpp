@@ -192,10 +192,14 @@ Task<int> measure_idle(Env& env, Broker& broker, double& kib_each) {
   double before = 0;
   for (int i = 0; i < kWarmUp + kMeasured; ++i) {
     if (i == kWarmUp) before = usage(broker.child().pid()).rss_mib;
-    http::ClientRequest request(http::Method::get, "/v1/openapi.json");
-    request.body.assign(32 << 10, 'x');
-    auto answer = co_await clients.emplace_back(env).request(
-        at, std::move(request), Deadline::after(env, std::chrono::seconds(30)));
+    http::Client& client = clients.emplace_back(env);
+    const Deadline until = Deadline::after(env, std::chrono::seconds(30));
+    http::ClientRequest upload(http::Method::get, "/v1/openapi.json");
+    const http::ClientRequest download = upload;
+    upload.body.assign(32 << 10, 'x');
+    const auto refusal = co_await client.request(at, std::move(upload), until);
+    EXPECT_TRUE(refusal && refusal.value().status == 400);
+    const auto answer = co_await client.request(at, download, until);
     EXPECT_TRUE(answer && answer.value().body.size() > (32 << 10));
     EXPECT_EQ(clients.back().idle(), 1u);
   }
