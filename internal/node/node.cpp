@@ -87,11 +87,6 @@ Result<Endpoint> http_endpoint(Env& env, const Config& config) {
   return at;
 }
 
-Task<Result<std::uint64_t>> await_mirror(mirror::Service* mirrors, wire::WalWaitCall call) {
-  if (mirrors == nullptr) co_return Error(Errc::unavailable, "its mirror is not open");
-  co_return co_await mirrors->await_dispatched(std::move(call));
-}
-
 }  // namespace
 
 void Node::await_restart(const std::vector<std::string>& settings) {
@@ -399,10 +394,9 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_freeing();
   wal_wait = std::make_unique<queue_admin::WalWait>(
       env, *ingress, [this] { return dispatcher.get(); },
-      [this] { return mirrors && mirrors->may_repeat(); },
-      [this](wire::WalWaitCall call) { return await_mirror(mirrors.get(), std::move(call)); });
+      [this] { return mirrors && mirrors->may_repeat(); });
   if (plane) {
-    wal_wait->add_routes(plane->server());
+    wal_wait->add_route(plane->server());
     admin::MemberBarrier::add_route(plane->server(), *metastore);
     restore = std::make_unique<rollback_watch::RestoreWatch>(
         env, rollback_watch::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress,

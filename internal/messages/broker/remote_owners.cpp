@@ -152,14 +152,6 @@ Task<Result<std::uint64_t>> RemoteOwners::wait_for_wal(std::string node, wire::W
   co_return wire::decode_count(body);
 }
 
-Task<Result<std::uint64_t>> RemoteOwners::wait_for_mirror(std::string node,
-                                                          wire::WalWaitCall call) {
-  const Nanos deadline = std::chrono::milliseconds(call.wait_ms) + 2s;
-  NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/mirror/wait",
-                                       wire::encode(call), deadline));
-  co_return wire::decode_count(body);
-}
-
 Task<Result<std::uint64_t>> RemoteOwners::purge(std::string node, wire::PurgeCall call) {
   NARAD_CO_TRY(auto body, co_await ask(std::move(node), peer::Lane::data, "/peer/v1/purge",
                                        wire::encode(call), kChangeDeadline));

@@ -38,8 +38,6 @@ class RemoteOwners {
   Task<Result<std::vector<PartitionStat>>> stats(std::string node, wire::StatsCall call);
   Task<Result<PeekPage>> peek(std::string node, wire::PeekCall call);
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
-  // REQUIRES: feature level 15.
-  Task<Result<std::uint64_t>> wait_for_mirror(std::string node, wire::WalWaitCall call);
   Task<Result<std::uint64_t>> purge(std::string node, wire::PurgeCall call);
   Task<Result<wire::DiscardProgress>> discard(std::string node, wire::DiscardCall call);
   Task<Result<PartitionPositions>> backup_positions(std::string node, BackupCall call);

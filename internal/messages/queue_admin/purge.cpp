@@ -4,7 +4,6 @@
 #include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/remote_owners.h"
-#include "internal/messages/queue_admin/absent_wal.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/words.h"
@@ -16,8 +15,6 @@ namespace {
 constexpr std::chrono::milliseconds kWalWait = std::chrono::seconds(10);
 // A dry run waits only for the messages that are on their way.
 constexpr std::chrono::milliseconds kDryRunWalWait = std::chrono::seconds(1);
-// A mirror takes over after 3 s.
-constexpr std::chrono::milliseconds kMirrorWaitMax = std::chrono::seconds(5);
 constexpr Nanos kPurgeRetryTimeout = std::chrono::seconds(10);
 constexpr Nanos kCursorWait = std::chrono::seconds(5);
 constexpr std::size_t kObstaclesShownMax = 5;
@@ -53,37 +50,8 @@ Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWai
   co_return co_await uses_.remote->wait_for_wal(std::move(node), std::move(call));
 }
 
-Task<Result<std::uint64_t>> Service::wait_for_mirror(std::string node, wire::WalWaitCall call) {
-  NARAD_CO_TRY(owners_.check_reachable(node));
-  if (node == node_id_) co_return co_await uses_.wal.wait_for_mirror(std::move(call));
-  co_return co_await uses_.remote->wait_for_mirror(std::move(node), std::move(call));
-}
-
-// Any member can be the one mirror of a message, so every other member must respond.
-Task<Result<void>> Service::vouch_for(const Topic& topic, std::string absent,
-                                      std::chrono::milliseconds wait) {
-  const metastore::ViewPtr view = uses_.metastore.view();
-  NARAD_CO_TRY(check_mirrors_cover(*view, topic, absent));
-  const wire::WalWaitCall call{topic.name, topic.incarnation,
-                               static_cast<std::uint32_t>(std::min(wait, kMirrorWaitMax).count())};
-  ConcurrentTasks calls(env_);
-  std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers;
-  view->members.for_each([&](const auto& member) {
-    if (member->id != absent) answers[member->id] = calls.add(wait_for_mirror(member->id, call));
-  });
-  co_await calls.run();
-  for (const auto& [node, answer] : answers) {
-    const Result<std::uint64_t>& left = answer->value();
-    if (!left) co_return left.error().with_context(cat("its mirror ", node, " has not reported"));
-    if (left.value() > 0)
-      co_return Error(Errc::unavailable,
-                      cat("node ", node, " mirrors messages that are not dispatched"));
-  }
-  co_return ok();
-}
-
 Task<messages::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono::milliseconds wait,
-                                                Absent absent, std::uint64_t* repeats) {
+                                                std::uint64_t* repeats) {
   if (topic.ordering.deduplicates()) co_return messages::PurgeReport();  // it bypasses them
   std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers{{node_id_, nullptr}};
   uses_.metastore.view()->members.for_each([&](const auto& member) { answers[member->id]; });
@@ -92,17 +60,9 @@ Task<messages::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono:
   ConcurrentTasks calls(env_);
   for (auto& [node, answer] : answers) answer = calls.add(wait_for_wal(node, call));
   co_await calls.run();
-  const auto is_absent = [](const auto& item) { return !item.second->value(); };
-  const bool asks_mirrors =
-      absent == Absent::mirrors_vouch && std::ranges::count_if(answers, is_absent) == 1;
   messages::PurgeReport report;
   for (const auto& [node, answer] : answers) {
     Result<std::uint64_t> left = answer->value();
-    if (!left && asks_mirrors) {
-      const Result<void> vouched = co_await vouch_for(topic, node, wait);
-      if (vouched) continue;
-      left = left.error().with_text(cat(left.error().text(), ", and ", vouched.error().text()));
-    }
     if (left && call.asks_for_repeats) {
       constexpr std::uint64_t kBits = wire::kMirrorMayRepeat | wire::kWalMayRepeat;
       *repeats |= left.value() & kBits;
@@ -153,8 +113,8 @@ Task<messages::PurgeReport> Service::purge_delayed(const Topic& child,
                                                    messages::PurgeRequest request) {
   const metastore::TopicRowPtr parent = uses_.metastore.view()->topics.get(child.parent);
   if (child.fanout_delay_ms == 0 || !parent) co_return messages::PurgeReport();
-  messages::PurgeReport report = co_await empty_wals(
-      parent->topic, request.dry_run ? kDryRunWalWait : kWalWait, Absent::mirrors_vouch);
+  messages::PurgeReport report =
+      co_await empty_wals(parent->topic, request.dry_run ? kDryRunWalWait : kWalWait);
   const auto stopped_by = [&](const Error& why) {
     report.obstacles.push_back(
         cat("messages may wait in the parent ", child.parent, " (", why.text(), ")"));
@@ -216,8 +176,7 @@ Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
   messages::PurgeReport report = co_await count_backlog(topic);
   const bool refuses = !request.dry_run && !request.partial;
   if (refuses && !report.obstacles.empty()) co_return refused_purge(report.obstacles);
-  report = co_await empty_wals(topic, request.dry_run ? kDryRunWalWait : kWalWait,
-                               Absent::mirrors_vouch);
+  report = co_await empty_wals(topic, request.dry_run ? kDryRunWalWait : kWalWait);
   if (refuses && !report.obstacles.empty()) co_return refused_purge(report.obstacles);
   if (!request.dry_run) report.messages = 0;
   const metastore::TopicRowPtr linked = uses_.metastore.view()->topics.get(topic.name);

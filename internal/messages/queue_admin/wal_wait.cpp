@@ -10,10 +10,10 @@
 namespace narad::queue_admin {
 namespace {
 
-Task<http::Response> serve_wal_wait(WalWait::Wait wait, http::Request request) {
+Task<http::Response> serve_wal_wait(WalWait* wal, http::Request request) {
   auto call = wire::decode_wal_wait(request.body);
   if (!call) co_return http::json_response(400, wire::encode_error(call.error()));
-  const auto left = co_await wait(std::move(call.value()));
+  const auto left = co_await wal->wait(std::move(call.value()));
   if (!left) {
     co_return http::json_response(wire::status_of(left.error().code()),
                                   wire::encode_error(left.error()));
@@ -26,13 +26,10 @@ Task<http::Response> serve_wal_wait(WalWait::Wait wait, http::Request request) {
 
 }  // namespace
 
-void WalWait::add_routes(peer::Server& server) {
+void WalWait::add_route(peer::Server& server) {
   server.route("POST /peer/v1/wal-wait", peer::Lane::data, [this](peer::Sender, http::Request r) {
-    return serve_wal_wait(std::bind_front(&WalWait::wait, this), std::move(r));
+    return serve_wal_wait(this, std::move(r));
   });
-  server.route(
-      "POST /peer/v1/mirror/wait", peer::Lane::data,
-      [this](peer::Sender, http::Request r) { return serve_wal_wait(mirror_wait_, std::move(r)); });
 }
 
 Task<Result<std::uint64_t>> WalWait::wait(wire::WalWaitCall call) {

@@ -176,40 +176,6 @@ bool Service::may_repeat() const {
              });
 }
 
-Task<Result<std::uint64_t>> Service::await_dispatched(wire::WalWaitCall call) {
-  if (!store_.is_open()) co_return Error(Errc::unavailable, "its mirror is not open");
-  // A file goes on taking records, which must not prolong the wait.
-  std::vector<Awaited> left;
-  for (const auto& [origin, stream] : store_.streams()) {
-    for (const StoredFilePtr& file : stream.files) {
-      left.push_back({origin, file, std::nullopt});
-      if (file->contents) left.back().records = file->contents->only(call.topic, call.incarnation);
-    }
-  }
-  const Deadline until = Deadline::after(env_, std::chrono::milliseconds(call.wait_ms));
-  (void)co_await round_ended_.wait_until(until, [&] {
-    std::erase_if(left, [&](const Awaited& awaited) { return is_done(awaited, call); });
-    return left.empty();
-  });
-  co_return std::uint64_t{left.size()};
-}
-
-bool Service::is_done(const Awaited& awaited, const wire::WalWaitCall& call) const {
-  // A file is removed only once all its records are dispatched.
-  const auto stream = store_.streams().find(awaited.origin);
-  if (stream == store_.streams().end() ||
-      std::ranges::count(stream->second.files, awaited.file) == 0)
-    return true;
-  const auto watch = watches_.find(awaited.origin);
-  const std::optional<Contents>& now = awaited.file->contents;
-  if (watch == watches_.end() || !now) return false;
-  const auto is_reported = [&](const Contents& records) {
-    return records.judge(*watch->second.report) == Contents::Verdict::drop;
-  };
-  return awaited.records ? is_reported(*awaited.records)
-                         : is_reported(now->only(call.topic, call.incarnation));
-}
-
 RaftIndex Service::outlived() {
   if (wal_ == nullptr || !wal_->is_open() || !store_.is_open()) return RaftIndex(0);
   const metastore::ViewPtr view = uses_.metastore.view();
@@ -253,7 +219,6 @@ Task<void> Service::watch_stream(Store::Stream& stream, bool is_inherited) {
     if (!watch.takeover && abandoned) begin_takeover(stream, watch);
     watch.is_left = was_leaving && watch.unclaimed;
     publish();
-    round_ended_.notify_all();
   } while (watch.takeover || !store_.forget(stream));
   watches_.erase(origin);
 }

@@ -10,7 +10,6 @@
 #include <string>
 
 #include "internal/cluster/peer/server.h"
-#include "internal/core/wire/queue_messages.h"
 #include "internal/messages/ingress/ingress.h"
 #include "internal/replication/mirror/sender.h"
 #include "internal/replication/mirror/takeover.h"
@@ -46,9 +45,6 @@ class Service {
   // Whether it holds records that their source does not vouch for, and so may dispatch them, or has
   // just dispatched such records of its own.
   bool may_repeat() const;
-  // Waits until the topic's records that it holds now are dispatched, by their sources or by this
-  // node. Returns the number of files that may still have others. Fails if the store is not open.
-  Task<Result<std::uint64_t>> await_dispatched(wire::WalWaitCall call);
   // Returns the value for Member::outlived. Call it regularly, after start().
   RaftIndex outlived();
 
@@ -66,14 +62,6 @@ class Service {
     std::string trouble;  // the last error that was logged
   };
 
-  // A file that await_dispatched() waits for.
-  struct Awaited {
-    OriginId origin{0};
-    StoredFilePtr file;
-    std::optional<Contents> records;  // of the topic, at the call; unset if the file was not read
-  };
-
-  bool is_done(const Awaited& awaited, const wire::WalWaitCall& call) const;
   Result<void> may_write() const;
   Task<http::Response> serve_write(std::string source, std::string body);
   Task<http::Response> serve_room();
@@ -103,7 +91,6 @@ class Service {
   std::optional<Nanos> caught_up_at_;   // when may_be_starting() first saw current metadata
   bool is_leaving_ = false;
   Event began_leaving_{env_};
-  Event round_ended_{env_};  // of watch_stream()
   TaskGroup tasks_;
 };
 

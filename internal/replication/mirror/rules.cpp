@@ -56,15 +56,6 @@ Contents::Verdict Contents::judge(const ingress::Claim& claim) const {
   return stalled && dispatched > waiting ? Verdict::compact : Verdict::keep;
 }
 
-Contents Contents::only(std::string_view topic, Incarnation incarnation) const {
-  Contents part = *this;
-  std::erase_if(part.homes_, [&](const auto& item) {
-    return std::get<Incarnation>(item.first) != incarnation ||
-           std::get<std::string>(item.first) != topic;
-  });
-  return part;
-}
-
 bool ClaimWatch::abandoned(const ingress::Claim& answer, Sequence highest,
                            std::chrono::nanoseconds now) {
   if (awaited_ == Sequence(0) || awaited_ > highest) awaited_ = highest;

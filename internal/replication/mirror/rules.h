@@ -5,7 +5,6 @@
 #include <map>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "internal/messages/ingress/claim.h"
@@ -31,8 +30,6 @@ class Contents {
     compact,  // most are, and the rest wait for a stalled partition
   };
   Verdict judge(const ingress::Claim& claim) const;
-  // Returns a summary that judges only the records of that topic.
-  Contents only(std::string_view topic, Incarnation incarnation) const;
 
  private:
   struct Share {

@@ -57,7 +57,6 @@ class Store {
   bool is_open() const { return open_; }
   // Returns the source of each stream.
   std::vector<std::string> sources() const;
-  const std::map<OriginId, Stream>& streams() const { return streams_; }
 
   // `on_stream` is called for each new stream, which lives until forget() succeeds.
   Store(Env& env, StoreOptions options, std::function<void(Stream&)> on_stream);
