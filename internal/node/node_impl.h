@@ -113,6 +113,7 @@ struct Node::Impl {
     if (broker) r.host->troubles = monitor::fit_for_report(readiness().waiting_for);
     r.host->alerts = monitor::fit_for_report(monitor->alerts());
     r.host->settings = settings_to_share;
+    r.lacks_metadata = metastore->view()->feature_level < kOldestServedLevel;
     return r;
   }
   std::string why_unfit() const;

@@ -31,9 +31,13 @@ Result<UpgradeStep> next_upgrade_step(const metastore::State& state,
                                       const std::vector<std::string>& without) {
   UpgradeStep step;
   std::map<std::string, NodeRelease> releases;
+  std::vector<std::string> unreached;
   std::size_t votes = 0;
   for (const auto& [node, report] : reports) {
-    if (!report) continue;
+    if (!report) {
+      unreached.push_back(silence_of(node, reports));
+      continue;
+    }
     const auto& [release, serves] = report.value();
     releases.emplace(node, release);
     // Only the release before this one serves at lower levels too.
@@ -45,7 +49,8 @@ Result<UpgradeStep> next_upgrade_step(const metastore::State& state,
   }
   step.may_run_raft = step.is_raised_elsewhere || votes > configuration.voter_count() / 2;
   step.waits_for = cat("the raise of the feature level from ", state.feature_level,
-                       " needs a leader that this node reaches");
+                       " needs a leader that this node reaches directly",
+                       unreached.empty() ? "" : cat(". It cannot reach ", joined(unreached)));
   if (step.is_raised_elsewhere) return step;
 
   std::vector<std::string> configured, silent;

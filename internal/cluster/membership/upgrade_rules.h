@@ -19,7 +19,7 @@ namespace narad::cluster {
 
 struct ReleaseReport {
   NodeRelease release;
-  bool serves = false;  // it does not wait for the raise
+  bool serves = false;  // it has the metadata, and does not wait for the raise
 };
 // By node id, including the node that decides. Nodes that are no members may be among them.
 using ReleaseReports = std::map<std::string, Result<ReleaseReport>>;

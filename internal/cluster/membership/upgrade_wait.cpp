@@ -24,7 +24,7 @@ Task<Result<ReleaseReport>> ask_for_release(peer::Caller& caller, std::string no
   if (response.status != 200)
     co_return Error(Errc::unavailable, wire::decode_refusal(response.status, response.body).error);
   NARAD_CO_TRY(const wire::MoveReports report, wire::decode_move_reports(response.body));
-  co_return ReleaseReport{report.release, report.host.has_value()};
+  co_return ReleaseReport{report.release, report.host && !report.lacks_metadata};
 }
 
 Task<http::Response> report_release(NodeRelease release) {

@@ -96,6 +96,7 @@ void describe(MoveReports& m, json::Table& t) {
     t.optional("alerts", host->alerts, kFreeTextBytesMax);
     t.optional("settings", host->settings, kFreeTextBytesMax);
   }
+  t.optional("lacks_metadata", m.lacks_metadata);
 }
 
 void describe(HeartbeatAgeAnswer& m, json::Table& t) {

@@ -116,6 +116,7 @@ struct MoveReports {
   // Absent: the ingress WAL is not open.
   std::optional<IngressStatus> ingress = {};
   std::optional<HostStatus> host = {};  // absent: the node waits for the feature level
+  bool lacks_metadata = false;  // it has yet to join a cluster, and so knows no feature level
   friend bool operator==(const MoveReports&, const MoveReports&) = default;
 };
 

@@ -19,6 +19,13 @@ class UpgradeWait : public ::testing::Test, public EarlierCluster {
   void stop_all() {
     for (int i = 1; i <= 3; ++i) stop(i);
   }
+  void lose_metadata(int i) {
+    stop(i);
+    for (const std::string& path : machine(i).disk().all_paths()) {
+      if (path.find("/metastore/") != std::string::npos && !path.ends_with('/'))
+        ASSERT_TRUE(machine(i).disk().remove(path));
+    }
+  }
   bool has_opened_its_wal(int i) {
     return std::ranges::any_of(machine(i).disk().all_paths(),
                                [](const std::string& path) { return path.ends_with(".wal"); });
@@ -75,6 +82,39 @@ TEST_F(UpgradeWait, AMemberIsMissing_TheOthersNeverServeUntilTheyAreToldToGoWith
   ASSERT_TRUE(await_ready({1, 2}));
   boot_current(3);
   EXPECT_TRUE(await_ready({3})) << "it has missed the raise";
+}
+
+TEST_F(UpgradeWait, AMemberHasLostItsMetadata_TheOthersRaiseTheLevelAndItJoins) {
+  stop_all();
+  lose_metadata(3);
+  for (int i = 1; i <= 3; ++i) boot_current(i, {"n3"});
+  EXPECT_TRUE(await_ready({1, 2, 3}));
+}
+
+TEST_F(UpgradeWait, AMemberHasLostItsMetadata_AnOlderMemberIsStillRefused) {
+  lose_metadata(3);
+  boot_current(3);
+  sim.run_for(5s);
+  boot_current(1);
+  ASSERT_TRUE(sim.run_until([&] { return running(1).outcome.has_value(); }, 1min));
+  EXPECT_THAT(running(1).outcome->error().text(), HasSubstr("beside n2 (version 0.14.0)"));
+}
+
+TEST_F(UpgradeWait, NodeIsCutOffFromTheLeader_ItNamesItAndStartsWhenTheLinkHeals) {
+  stop_all();
+  for (const int i : {1, 2}) boot_current(i, {"n3"});
+  ASSERT_TRUE(await_ready({1, 2}));
+  sim.run_for(10s);
+  const int leader = running(1).node.metastore().leader().node.back() - '0';
+  const sim::NodeId from = machine(leader).id(), to = machine(3).id();
+  net.block(from, to);
+  net.block(to, from);
+  boot_current(3);
+  sim.run_for(20s);
+  EXPECT_THAT(waits_for(3), HasSubstr(cat("It cannot reach n", leader, " (")));
+  net.unblock(from, to);
+  net.unblock(to, from);
+  EXPECT_TRUE(await_ready({3}));
 }
 
 TEST_F(UpgradeWait, MostVotersAreLeftOut_TheNodeNamesQuorumRecovery) {
