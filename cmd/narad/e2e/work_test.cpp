@@ -281,13 +281,20 @@ TEST_F(WorkerProcess, AddJobs_Refused_LeavesTheTopicsAsTheyWere) {
               HasSubstr("topic a-dead exists with other settings (retention_ms is 172800000"));
   EXPECT_THAT(
       sh("narad topic add b --jobs --dead-letter-topic jobs-dead --replication-factor 3").err,
-      HasSubstr("replication_factor is not set instead of 3"));
+      HasSubstr("replication_factor is 1 instead of 3"));
   const std::string invalid = R"(narad topic add c --jobs --schema '{"type":7}')";
   EXPECT_THAT(sh(invalid).err, AllOf(HasSubstr("invalid schema"), Not(HasSubstr("was created"))));
   output_of("narad topic add d-dead --retention forever --keep-acked 1h");
   EXPECT_EQ(sh(invalid + " --dead-letter-topic d-dead").exit.code, 1);
   EXPECT_EQ(output_of("narad topic ls | tail -n +2 | cut -d ' ' -f 1 | xargs"),
             "a-dead d-dead jobs jobs-dead\n");
+}
+
+TEST_F(WorkerProcess, AddJobs_BesideARefusedRun_KeepsItsDeadLetterTopic) {
+  output_of(R"(for i in $(seq 10); do
+      narad topic add q$i --jobs --partitions 9999 & narad topic add q$i --jobs || exit 1
+      wait; narad topic info q$i-dead || exit 1
+    done)");
 }
 
 TEST_F(WorkerProcess, Discard_SettlesOnlyAfterAConditionAndAConfirmation) {

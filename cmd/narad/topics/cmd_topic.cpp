@@ -76,12 +76,11 @@ Task<Result<int>> handle_refused_creation(Session& s, Error refusal) {
 }
 
 // The same for --jobs. Another run may have created the queue meanwhile.
-Task<Result<int>> handle_refused_job_queue(Session& s, Error refusal, bool has_added_dead_letters) {
-  Result<bool> is_complete = false;
-  if (refusal.code() == Errc::conflict) is_complete = co_await is_job_queue_complete(s);
-  if (is_complete && is_complete.value()) co_return co_await print_existing_topic(s);
-  if (has_added_dead_letters) co_await take_back_dead_letter_topic(s, refusal);
-  co_return is_complete ? refusal : is_complete.error();
+Task<Result<int>> handle_refused_job_queue(Session& s, Error refusal) {
+  if (refusal.code() != Errc::conflict) co_return refusal;
+  NARAD_CO_TRY(const bool is_complete, co_await is_job_queue_complete(s));
+  if (!is_complete) co_return refusal;
+  co_return co_await print_existing_topic(s);
 }
 
 Task<Result<int>> create_topic(Session& s) {
@@ -105,18 +104,18 @@ Task<Result<int>> create_topic(Session& s) {
     if (s.args.given("from")) co_return refuse("--from needs --parent");
     if (s.args.flag("replica")) co_return refuse("--replica needs --parent");
   }
-  bool has_added_dead_letters = false;
+  std::string body = w.take();
+  Result<client::Answer> created = client::Answer();
   if (s.args.flag("jobs")) {
     NARAD_CO_TRY(const bool is_complete, co_await is_job_queue_complete(s));
     if (is_complete) co_return co_await print_existing_topic(s);
-    NARAD_CO_TRY(has_added_dead_letters, co_await add_dead_letter_topic(s));
+    created = co_await add_job_queue(s, std::move(body));
+    if (!created) co_return co_await handle_refused_job_queue(s, created.error());
+  } else {
+    created = co_await s.client.call(client::kCreated, Method::post, "/v1/topics", std::move(body),
+                                     "application/json");
+    if (!created) co_return co_await handle_refused_creation(s, created.error());
   }
-  std::string body = w.take();
-  auto created = co_await s.client.call(client::kCreated, Method::post, "/v1/topics",
-                                        std::move(body), "application/json");
-  if (!created && s.args.flag("jobs"))
-    co_return co_await handle_refused_job_queue(s, created.error(), has_added_dead_letters);
-  if (!created) co_return co_await handle_refused_creation(s, created.error());
   client::Answer& answer = created.value();
   print_data(s, answer.body);
   print_topic_warnings(s, answer.body);
@@ -407,7 +406,8 @@ CommandSpec topic_add_command() {
           "backoff of 1s that triples up to 1h. Both get a retention of forever, and free finished "
           "work after 1h. Other flags override these choices. --retention, --keep-acked, "
           "--replication-factor and --min-in-sync apply to both topics. The command fails if "
-          "either topic exists with other settings. With --if-not-exists, it compares only their "
+          "either topic exists with other settings. With --if-not-exists and an existing queue, it "
+          "compares only their "
           "retention and the name of the dead-letter topic. After an interruption, repeat the "
           "command.\n\n"
           "  narad topic add mail --jobs\n\n"

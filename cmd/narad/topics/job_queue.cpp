@@ -6,12 +6,12 @@
 
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/topics/setting_flags.h"
+#include "internal/cluster/metastore/rules/retry_rules.h"
 #include "internal/core/model/names.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/text.h"
-#include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
 namespace {
@@ -57,7 +57,9 @@ std::string first_difference(json::Value wanted, json::Value topic) {
         (name == "retention_ms" && asked == "-1" && has == "0") ||
         (asked == R"("retention")" && (!found || topic.find("keep_acked_follows_retention")));
     if (is_same) continue;
-    return cat(name, " is ", found ? has : "not set", " instead of ",
+    const bool counts_copies = name == "replication_factor" || name == "min_in_sync";
+    const std::string_view unset = counts_copies ? "1" : "not set";
+    return cat(name, " is ", found ? has : unset, " instead of ",
                asked == "-1" ? "forever" : asked);
   }
   return "";
@@ -116,26 +118,33 @@ Task<Result<std::uint64_t>> default_copies(Session& s) {
   co_return copies ? parse_number<std::uint64_t>(copies->raw()).value_or(0) : 0;
 }
 
-// Returns whether the server has said that the request had no effect.
-bool is_refusal(const Error& error) {
-  const Errc code = error.code();
-  return code == Errc::invalid_argument || code == Errc::forbidden || code == Errc::not_found ||
-         code == Errc::conflict || code == Errc::too_large || error.has(reasons::kNothingChanged);
+Task<Result<client::Answer>> post_topic(Session& s, std::string body) {
+  return s.client.call(client::kCreated, http::Method::post, "/v1/topics", std::move(body),
+                       "application/json");
 }
 
-// Returns whether the topic has never had a message, and no topic is linked to it.
-Task<bool> is_unused_topic(Session& s, std::string name) {
-  const auto topics = co_await s.client.all_topics();
-  const auto topic = co_await s.client.topic(name);
-  if (!topics || !topic) co_return false;
-  const auto is_linked = [&name](const client::TopicInfo& other) {
-    return other.dead_letter_topic == name || other.parent == name;
-  };
-  const auto is_empty = [](const client::PartitionStats& p) {
-    return p.available() ? p.next_offset == Offset(0) : p.owner_liveness == "unassigned";
-  };
-  co_return topic.value().parent.empty() && std::ranges::none_of(topics.value(), is_linked) &&
-      std::ranges::all_of(topic.value().stats, is_empty);
+// Returns whether the dead-letter topic exists. Fails if it has other settings than it would get.
+Task<Result<bool>> has_dead_letter_topic(Session& s, std::uint64_t copies) {
+  const std::string name = s.args.text("dead-letter-topic");
+  const auto existing = co_await s.client.topic_json(name);
+  if (!existing) co_return false;
+  NARAD_CO_TRY(check_same_settings(cat("the dead-letter topic ", name),
+                                   shared_settings(s.args, copies).end_object().take(),
+                                   existing.value()));
+  co_return true;
+}
+
+// Returns whether this call has created it.
+Task<Result<bool>> add_dead_letter_topic(Session& s, std::uint64_t copies) {
+  const std::string name = s.args.text("dead-letter-topic");
+  json::Writer w = shared_settings(s.args, copies);
+  std::string body = w.member("name", name).member("partitions", 1).end_object().take();
+  const auto created = co_await post_topic(s, std::move(body));
+  if (created) co_return true;
+  // Another run may have created it meanwhile.
+  NARAD_CO_TRY(const bool exists, co_await has_dead_letter_topic(s, copies));
+  if (exists) co_return false;
+  co_return created.error().with_context(cat("creating the dead-letter topic ", name));
 }
 
 }  // namespace
@@ -187,39 +196,23 @@ Task<Result<bool>> is_job_queue_complete(Session& s) {
   co_return true;
 }
 
-Task<Result<bool>> add_dead_letter_topic(Session& s) {
-  if (s.args.integer("max-deliveries") == 0) co_return false;
-  const std::string name = s.args.text("dead-letter-topic");
-  const std::string dead_text = cat("the dead-letter topic ", name);
+Task<Result<client::Answer>> add_job_queue(Session& s, std::string body) {
+  if (s.args.integer("max-deliveries") == 0) co_return co_await post_topic(s, std::move(body));
+  const std::string dead = s.args.text("dead-letter-topic");
   NARAD_CO_TRY(const std::uint64_t copies, co_await default_copies(s));
-  auto existing = co_await s.client.topic_json(name);
-  if (!existing) {
-    json::Writer w = shared_settings(s.args, copies);
-    std::string body = w.member("name", name).member("partitions", 1).end_object().take();
-    const auto created = co_await s.client.call(client::kCreated, http::Method::post, "/v1/topics",
-                                                std::move(body), "application/json");
-    if (created) co_return true;
-    // Another run may have created it meanwhile.
-    existing = co_await s.client.topic_json(name);
-    if (!existing) co_return created.error().with_context(cat("creating ", dead_text));
+  NARAD_CO_TRY(co_await has_dead_letter_topic(s, copies));
+  // The server checks nearly all settings before it looks for the dead-letter topic.
+  auto created = co_await post_topic(s, body);
+  if (created || !created.error().text().ends_with(metastore::missing_target_text(dead)))
+    co_return created;
+  NARAD_CO_TRY(const bool has_added, co_await add_dead_letter_topic(s, copies));
+  created = co_await post_topic(s, std::move(body));
+  // It stays, because another queue may have adopted it.
+  if (!created && has_added) {
+    complain(s.terminal, cat("notice: the dead-letter topic ", dead,
+                             " was created; repeat the command, or remove that topic"));
   }
-  NARAD_CO_TRY(check_same_settings(dead_text, shared_settings(s.args, copies).end_object().take(),
-                                   existing.value()));
-  co_return false;
-}
-
-Task<void> take_back_dead_letter_topic(Session& s, Error failure) {
-  const std::string name = s.args.text("dead-letter-topic");
-  if (is_refusal(failure)) {
-    // Proof: this run has just created the topic, it is empty, and no queue has adopted it.
-    const bool is_unused = co_await is_unused_topic(s, name);
-    if (is_unused) {
-      const Result<void> deleted = co_await s.client.delete_topic(name);
-      if (deleted) co_return;
-    }
-  }
-  complain(s.terminal, cat("notice: the dead-letter topic ", name,
-                           " was created; repeat the command, or remove that topic"));
+  co_return created;
 }
 
 Task<std::string> job_queue_note(Session& s) {

@@ -16,12 +16,10 @@ Result<Arguments> with_job_settings(Arguments args);
 // other settings. With --if-not-exists, only the retention and the dead-letter topic count, so that
 // a queue may have been tuned since.
 Task<Result<bool>> is_job_queue_complete(Session& s);
-// Creates the dead-letter topic, unless the queue has none. Fails if it exists with other settings.
-// Returns whether this call has created it.
-Task<Result<bool>> add_dead_letter_topic(Session& s);
-// Deletes the dead-letter topic that this run has created, after the queue's creation has ended in
-// `failure`. If the topic may be needed, it stays, and the user gets a notice.
-Task<void> take_back_dead_letter_topic(Session& s, Error failure);
+// Sends `body`, which creates the queue. A missing dead-letter topic is created only once the
+// server has no other objection. Fails if that topic exists with other settings. Never deletes a
+// topic.
+Task<Result<client::Answer>> add_job_queue(Session& s, std::string body);
 
 // Describes the queue and its dead-letter topic as they are now.
 Task<std::string> job_queue_note(Session& s);

@@ -39,17 +39,6 @@ function firstDifference(topic, wanted) {
 }
 
 /**
- * Deletes a topic that this dialog has just created, unless it has a message or a queue has adopted it.
- * @param {string} dead
- * @param {string} queue
- */
-async function takeBack(dead, queue) {
-  const [topic, adopter] = await Promise.all([findTopic(dead), findTopic(queue)]);
-  const isEmpty = topic && !topic.partial && topic.partition_stats.every((/** @type {any} */ p) => p.next_offset === 0);
-  if (isEmpty && !adopter) await request('DELETE', topicPath(dead));
-}
-
-/**
  * Creates a job queue, and its dead-letter topic unless that exists with the same settings.
  * These are the choices of `narad topic add --jobs`.
  * @param {WhoAmI} user
@@ -79,11 +68,11 @@ async function createJobQueue(user, name, given) {
     if (difference) throw invalid(`the dead-letter topic ${dead} exists with another ${difference}: change it, or name another topic`);
     return create();
   }
-  await request('POST', '/v1/topics', {name: dead, partitions: 1, ...shared});
+  // The server checks nearly all settings before it looks for the dead-letter topic.
   return create().catch(async error => {
-    // After any other failure, the queue may exist.
-    if (error.status >= 400 && error.status < 500) await takeBack(dead, name).catch(() => undefined);
-    throw error;
+    if (!error.message.includes(`the dead-letter topic ${dead} does not exist`)) throw error;
+    await request('POST', '/v1/topics', {name: dead, partitions: 1, ...shared});
+    return create();
   });
 }
 
