@@ -117,6 +117,12 @@ Task<Result<int>> back_up(Session& s) {
   print_some(s, "notice: ", {notes.begin(), notes.end()});
   if (report.value().is_finished && !report.value().has_secrets)
     complain(s.terminal, "notice: " + lack_of(options));
+  // A file that the command creates is private.
+  if (report.value().has_secrets && path == "-") {
+    complain(s.terminal,
+             "notice: the backup has the password hashes and access keys: keep it private, or "
+             "use --without-secrets");
+  }
   print_some(s, "missing: ", catalog.missing);
   print_backup_report(s, report.value());
   if (!report.value().is_finished) {
