@@ -30,7 +30,7 @@ Error asks_for_the_old_api(std::string_view what) {
   return Error(Errc::invalid_argument,
                cat(what,
                    "; adapt your clients as the upgrade guide (docs/changelog.md) describes, and "
-                   "then remove this value and set defaults to ",
+                   "then replace this setting with defaults ",
                    kLastDefaults));
 }
 

@@ -141,8 +141,8 @@ Result<void> check_header_field(std::string_view field, std::string_view value,
   };
   if (begins(kOwnFieldPrefix) ? std::ranges::none_of(kOwnRequestFields, begins)
                               : std::ranges::any_of(kForeignFields, is)) {
-    return not_understood(
-        cat("the header field ", shown_name(field), " is not read: use the query or the body"));
+    return not_understood(cat("the header field ", shown_name(field),
+                              " is not read: remove it, or use the query or the body"));
   }
   if (is("If-Match") && value != "*")
     return not_understood("If-Match is not supported, because resources have no entity tags");
