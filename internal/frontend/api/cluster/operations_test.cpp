@@ -1,5 +1,6 @@
 // Tests of the decommission, safe-to-stop, rebalance and explain routes. The decisions are canned
 // here; internal/placement/balancer/operations_test.cpp tests how they are made.
+#include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "internal/frontend/api/api_for_test.h"
