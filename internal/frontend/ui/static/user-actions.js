@@ -90,7 +90,8 @@ export function setPassword(name, report) {
 
 /** @param {string} name */
 export function deleteUser(name) {
-  const body = () => h('p', null, 'Its password and its access keys stop working at once. The topics that it owns remain, and its dead-letter links pass to you.');
+  const body = () => h('p', null, 'Its password and its access keys stop working at once. ' +
+    'The topics that it owns remain, and its dead-letter links pass to you.');
   confirm({title: `Delete the user ${name}?`, verb: 'Delete user', dangerous: true, check: 'the users', body}, async () => {
     const response = await request('DELETE', userPath(name));
     go('users');
