@@ -111,6 +111,15 @@ Time end_of_unawareness(const Incident& fault, std::span<const Incident> inciden
   return end;
 }
 
+// A window drops a repeated copy "unless the outage lasts longer than the window" (ordering.md).
+// The messages that are produced to a topic with a window pass no WAL, so nothing repeats them.
+bool is_stopped_by_window(const BreachRule& rule, const Incident& fault, const Breach& breach) {
+  if (rule.topics != without_window) return false;
+  if (rule.moment == produce) return breach.first_has_window;
+  const bool has_ended = fault.span.to != Time::max();
+  return breach.window > 0s && !(has_ended && fault.span.to - fault.span.from > breach.window);
+}
+
 bool has_struck(const BreachRule& rule, const Incident& fault, const Breach& breach,
                 std::span<const Incident> incidents) {
   if ((fault.cause & rule.causes) == 0) return false;
@@ -173,13 +182,11 @@ const BreachRule* find_rule(std::span<const BreachRule> rules, const Breach& bre
                             std::span<const Incident> incidents) {
   const std::uint32_t promises = breach.promise | (breach.may_be_duplicate ? kStoredOnce : 0U);
   for (const BreachRule& rule : rules) {
-    if ((rule.promises & promises) == 0 ||
-        (rule.topics == (breach.ordered ? unordered : ordered)) ||
-        (rule.topics == without_window &&
-         (rule.moment == produce ? breach.first_has_window : breach.has_window)))
+    if ((rule.promises & promises) == 0 || rule.topics == (breach.ordered ? unordered : ordered))
       continue;
     const auto applies = [&](const Incident& fault) {
-      return has_struck(rule, fault, breach, incidents);
+      return !is_stopped_by_window(rule, fault, breach) &&
+             has_struck(rule, fault, breach, incidents);
     };
     if (std::ranges::any_of(incidents, applies)) return &rule;
   }

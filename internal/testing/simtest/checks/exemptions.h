@@ -74,11 +74,12 @@ struct Incident {
 // One broken promise about one message.
 struct Breach {
   Promise promise;
-  bool ordered = false, has_window = false;  // its topic
-  bool first_has_window = false;             // the topic that its producer has sent it to
-  bool may_be_duplicate = false;             // what was seen may be another copy of the message
-  PartitionSet home = {};                    // where it may lie
-  PartitionSet path = {};                    // those, and where it may have come from
+  bool ordered = false;           // its topic
+  Time window{0};                 // of its topic, or 0
+  bool first_has_window = false;  // the topic that its producer has sent it to
+  bool may_be_duplicate = false;  // what was seen may be another copy of the message
+  PartitionSet home = {};         // where it may lie
+  PartitionSet path = {};         // those, and where it may have come from
   std::vector<Moment> moments = {};
   Time given_back_at{0};  // see Job
 };

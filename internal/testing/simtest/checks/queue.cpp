@@ -313,7 +313,7 @@ Time Queue::last_call_of(const Moment& consume) const {
 }
 
 Breach Queue::breach_of(Promise promise, const Job& job) const {
-  Breach breach{promise, settings_.ordered, settings_.window > 0s};
+  Breach breach{promise, settings_.ordered, settings_.window};
   breach.first_has_window =
       (parent_ != nullptr && !job.is_salvaged ? parent_ : this)->settings_.window > 0s;
   breach.may_be_duplicate =

@@ -262,6 +262,24 @@ TEST(Exemptions, EachRow_QuotesTheManualAndNeedsAFault) {
   }
 }
 
+TEST(Exemptions, RepeatedCopyInATopicWithAWindow_IsExcusedOnlyByALongerOutage) {
+  const auto is_excused = [](Time window, Time outage_ends) {
+    const std::vector<Incident> incidents{{.cause = kOrderlyStop,
+                                           .span = {10s, outage_ends},
+                                           .nodes = {1},
+                                           .needing = {{"child", 1}}}};
+    const Breach breach{.promise = kStoredOnce,
+                        .window = window,
+                        .path = {{"child", 1}},
+                        .moments = {{Moment::Of::copy, {11s, 11s}}}};
+    return find_rule(exemptions(), breach, incidents) != nullptr;
+  };
+  EXPECT_TRUE(is_excused(0s, 12s));
+  EXPECT_FALSE(is_excused(30s, 39s));
+  EXPECT_FALSE(is_excused(30s, Time::max()));
+  EXPECT_TRUE(is_excused(30s, 41s));
+}
+
 TEST(Exemptions, FormerOwnerWhoseDiskStalls_IsExcusedOnlyUntilItNoticesTheStall) {
   const Incident pause{kSilence, {10s, 12s}, {1}, {{{"jobs", 0}, 11s}}};
   const auto is_excused = [&](Time at, std::optional<Incident> stall) {
