@@ -252,8 +252,8 @@ CommandSpec reset_partition_command() {
       .summary = "Give up a partition whose disk is lost, and serve it again",
       .details =
           "A partition that is not tiered loses all its messages and its consumer position, and "
-          "starts again at "
-          "offset 0 on a live node. Messages that wait for it in ingress WALs are then delivered. "
+          "starts again at offset 0 on a live node. Messages that wait for it in ingress WALs are "
+          "then delivered. "
           "If the old owner or its disk returns, its copy is quarantined and can be salvaged.\n\n"
           "A reset is allowed only if the owner is marked dead or reports data_missing, and no "
           "running move has copied any of the partition. The command first prints what would be "
