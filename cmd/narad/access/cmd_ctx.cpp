@@ -55,8 +55,8 @@ int ctx_add(const Arguments& args, Terminal& terminal) {
         context.cluster = std::move(cluster);
         if (store.current.empty()) store.current = name;
         NARAD_TRY(save_contexts(path, store));
-        const std::string warning = plaintext_login_warning(context);
-        if (!warning.empty()) complain(terminal, warning);
+        if (const auto usable = check_login_is_private(context); !usable)
+          complain(terminal, cat("warning: ", usable.error().text()));
         return cat("context \"", name, "\" saved (current: ", store.current, ")\n");
       });
 }

@@ -178,13 +178,19 @@ Result<void> check_named_context(const Arguments& args) {
   return Error(Errc::not_found, cat("unknown context \"", name, "\"; narad ctx ls lists them"));
 }
 
-std::string plaintext_login_warning(const Connection& connection) {
+Result<void> check_login_is_private(const Connection& connection) {
   const auto url = client::parse_server_url(connection.server);
   if (connection.user.empty() || !url || url.value().tls || is_loopback(url.value().endpoint)) {
-    return {};
+    return ok();
   }
-  return cat("warning: the login of ", connection.user, " is sent unencrypted to ",
-             connection.server, "; use an https:// address");
+  const std::string allowed = environment("NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP");
+  for (const char* yes : {"true", "t", "1"}) {
+    if (http::equal_ignoring_case(allowed, yes)) return ok();
+  }
+  return Error(Errc::invalid_argument,
+               cat("the password of ", connection.user, " is not sent to ", connection.server,
+                   ", because the network could read it; use an https:// address, or set "
+                   "NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP=true if the network is trusted"));
 }
 
 }  // namespace narad::cli

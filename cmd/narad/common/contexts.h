@@ -54,7 +54,8 @@ std::map<std::string, Connection> other_contexts(const Arguments& args);
 // login.
 Result<void> check_named_context(const Arguments& args);
 
-// Returns a warning if the connection sends a login without TLS to another machine, or else "".
-std::string plaintext_login_warning(const Connection& connection);
+// Fails if the connection would send a login without TLS to another machine, unless
+// NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP allows that.
+Result<void> check_login_is_private(const Connection& connection);
 
 }  // namespace narad::cli

@@ -17,7 +17,8 @@ class Contexts : public ::testing::Test {
     std::string pattern = ::testing::TempDir() + "narad-contexts-XXXXXX";
     ASSERT_NE(::mkdtemp(pattern.data()), nullptr);
     directory_ = pattern;
-    for (const char* name : {"NARAD_ADDR", "NARAD_USER", "NARAD_PASS", "NARAD_CAFILE"}) {
+    for (const char* name : {"NARAD_ADDR", "NARAD_USER", "NARAD_PASS", "NARAD_CAFILE",
+                             "NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP"}) {
       ::unsetenv(name);
     }
     ::setenv("NARAD_CONFIG_DIR", (directory_ + "/deep/er").c_str(), 1);
@@ -127,15 +128,18 @@ TEST_F(Contexts, NamedContext_ReplacesTheCurrentOneUnlessAVariableWouldOverrideI
   EXPECT_EQ(check("b").error().code(), Errc::invalid_argument);
 }
 
-TEST(PlaintextLogin, OnlyALoginWithoutTlsToAnotherMachine_IsWarnedAbout) {
-  EXPECT_EQ(plaintext_login_warning({"broker.example:7942", "admin", "secret"}),
-            "warning: the login of admin is sent unencrypted to broker.example:7942; use an "
-            "https:// address");
-  EXPECT_EQ(plaintext_login_warning({"http://broker.example", "", ""}), "");
+TEST_F(Contexts, LoginWithoutTlsToAnotherMachine_IsRefusedUnlessAllowed) {
+  const Connection remote{"broker.example:7942", "admin", "secret"};
+  EXPECT_EQ(check_login_is_private(remote).error().code(), Errc::invalid_argument);
+  EXPECT_TRUE(check_login_is_private({"http://broker.example", "", ""}));
   for (const char* safe :
        {"https://broker.example", "http://localhost:1", "127.0.0.2", "[::1]:1"}) {
-    EXPECT_EQ(plaintext_login_warning({safe, "admin", "secret"}), "") << safe;
+    EXPECT_TRUE(check_login_is_private({safe, "admin", "secret"})) << safe;
   }
+  ::setenv("NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP", "false", 1);
+  EXPECT_FALSE(check_login_is_private(remote));
+  ::setenv("NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP", "true", 1);
+  EXPECT_TRUE(check_login_is_private(remote));
 }
 
 }  // namespace

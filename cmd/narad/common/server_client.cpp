@@ -8,6 +8,7 @@ namespace narad::cli {
 Result<std::unique_ptr<ServerClient>> ServerClient::open(
     Env& env, const Connection& to, client::ClientOptions options,
     const std::function<void(void*)>& prepare) {
+  NARAD_TRY(check_login_is_private(to));
   const auto url = client::parse_server_url(to.server);
   options.tls = url && url.value().tls;
   std::unique_ptr<TlsNet> tls;

@@ -15,6 +15,7 @@ namespace narad::cli {
 class ServerClient {
  public:
   // Reads the CA file, which blocks. A malformed URL is no error here: every call returns it.
+  // Fails if check_login_is_private() does.
   // `prepare` may be empty; it gets the SSL_CTX of an https:// server. `env` must outlive the
   // result.
   static Result<std::unique_ptr<ServerClient>> open(Env& env, const Connection& to,

@@ -43,6 +43,7 @@ Result<void> check_listed_servers(const Connection& connection) {
   if (connection.listed.size() == 1) return ok();
   for (const std::string& server : connection.listed) {
     NARAD_TRY(client::parse_server_url(server));
+    NARAD_TRY(check_login_is_private({server, connection.user, connection.password}));
   }
   return ok();
 }
@@ -163,9 +164,6 @@ int run_session(const Arguments& args, Terminal& terminal, Task<Result<int>> (*b
   const auto opened =
       ServerClient::open(runtime.env(), connection, client_options_of(args, options));
   if (!opened) return report(terminal, opened.error(), args.command().exit_style);
-  if (const std::string warning = plaintext_login_warning(connection); !warning.empty()) {
-    complain(terminal, warning);
-  }
   const Session session{args, terminal, runtime.env(), opened.value()->client(), connection};
   return runtime.run(run_body(session, body, connection));
 }

@@ -114,6 +114,7 @@ void Cluster::make_node(std::size_t i, std::uint16_t http_port, const std::strin
     broker.wrapper = options_.network->inside(i);
     broker.host = Network::address(i);
     broker.addr = cat("0.0.0.0:", http_port);
+    broker.env["NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP"] = "true";
     broker.env["NARAD_CLUSTER_ADDR"] =
         cat(options_.through_relay ? std::string() : broker.host, ":", kPlane);
   }

@@ -74,7 +74,8 @@ TEST(RetiredFlags, PprofAddr_IsIgnoredWithAWarning) {
 }
 
 TEST(RetiredSettings, ValuesWithTheCurrentApi_PassTheCheck) {
-  const Ran current = check_config_text(R"({"defaults": "0.15.0", "http": {"contract": 3}})");
+  const Ran current = check_config_text(R"({"defaults": "0.15.0", "http": {"contract": 3}})",
+                                        {{"NARAD_HTTP_ADDR", "127.0.0.1:7942"}});
   EXPECT_EQ(current.exit.code, 0);
   EXPECT_EQ(current.err, "");
   const Ran warned = check_config_text(R"({"defaults": "0.14", "http": {"pprof_addr": ":6060"}})");

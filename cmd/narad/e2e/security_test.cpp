@@ -260,6 +260,7 @@ TEST_F(Security, AuditFileThatCannotBeOpened_RefusesTheStart) {
 TEST_F(Security, OtherMachines_AreServedWithUsersAndWarnedAboutWithout) {
   BrokerOptions options = secured();
   options.args = {"--addr", "0.0.0.0:0"};
+  options.env["NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP"] = "true";
   Broker with(data_, options);
   start(with);
   EXPECT_THAT(with.child().out(), Not(HasSubstr("has full access")));

@@ -84,7 +84,7 @@ TEST(Service, MemberWithoutItsPeers_ReportsListeningReloadWatchdogAndStop) {
 
 TEST(Service, BadConfiguration_FailsTheCheckAndExits78OnlyWithSysexits) {
   const TempDir directory;
-  for (const char* http : {R"("adr": "")", R"("addr": "no.such.test:1")",
+  for (const char* http : {R"("adr": "")", R"("addr": "no.such.test:1")", R"("addr": ":0")",
                            R"("addr": "127.0.0.1:0", "tls_cert_file": "c", "tls_key_file": "k")"}) {
     write_text(directory / "c.json", cat(R"({"http": {)", http, "}}"));
     const Ran checked = shell(directory, "$0 config check --config c.json");
@@ -108,7 +108,8 @@ TEST(Service, ConfigCheck_WarnsOfWhatIsProbablyNotMeant) {
   write_text(directory / "c.json", R"({"audit": {"file": "none/log"}})");
   const Ran checked = shell(directory, "NARAD_CLUSTER_SECRET=x $0 config check --config c.json");
   EXPECT_EQ(checked.exit.code, 0);
-  for (const char* warning : {"secret is short", "the directory none must exist"}) {
+  for (const char* warning :
+       {"secret is short", "the directory none must exist", "http.addr is not set"}) {
     EXPECT_THAT(checked.err, HasSubstr(warning));
   }
 }
@@ -126,7 +127,7 @@ TEST(Service, ConfigShow_GivesSourcesAndWarnsOfUnknownVariables) {
   EXPECT_EQ(shell(directory, "NARAD_DATA_DIR='/a b' $0 config show storage.data_dir").out,
             "/a b\n");
   EXPECT_THAT(shell(directory, "$0 config show http.addr -o json").out,
-              HasSubstr(R"({"name":"http.addr","value":":7942","source":"default"})"));
+              HasSubstr(R"({"name":"http.addr","value":"127.0.0.1:7942","source":"default"})"));
 }
 
 TEST(Service, GeneratedPassword_IsInAPrivateFileThatLogsIn) {

@@ -71,10 +71,17 @@ std::vector<std::string> start_up_problems(const Config& config, const Certifica
 }
 
 // Returns what is allowed, but probably not meant.
-std::vector<std::string> warnings_of(const Config& config) {
+std::vector<std::string> warnings_of(const Config& config,
+                                     const std::vector<SettingValue>& values) {
   constexpr std::size_t kSecretBytesMin = 16;
   std::vector<std::string> warnings = config.warnings;
   const Config::Http& http = config.http;
+  if (std::ranges::any_of(values, [](const SettingValue& v) {
+        return v.path == "http.addr" && v.source == "default";
+      })) {
+    warnings.push_back(cat("http.addr is not set, so the node listens on ", http.addr,
+                           ", where other machines cannot reach it"));
+  }
   for (const std::string& setting : config.ignored)
     warnings.push_back(cat(setting, " has no effect"));
   if (!config.cluster.secret.empty() && config.cluster.secret.size() < kSecretBytesMin) {
@@ -201,10 +208,11 @@ std::vector<std::string> config_problems(const Config& config) {
 }
 
 int check_config_file(const std::string& file, Terminal& terminal) {
-  const auto config = checked_config(file, terminal, nullptr);
+  std::vector<SettingValue> values;
+  const auto config = checked_config(file, terminal, &values);
   if (!config) return 1;
   const CertificateFindings tls = inspect_certificates(*config, RealClock().wall_millis());
-  for (const auto& warnings : {warnings_of(*config), tls.warnings}) {
+  for (const auto& warnings : {warnings_of(*config, values), tls.warnings}) {
     for (const std::string& warning : warnings) complain(terminal, cat("warning: ", warning));
   }
   std::vector<std::string> problems = start_up_problems(*config, tls);

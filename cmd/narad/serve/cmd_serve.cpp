@@ -421,7 +421,8 @@ CommandSpec serve_command() {
       .flags =
           {{"config", 0, text, "", "PATH", "JSON configuration file"},
            {"port", 0, integer, "0", "N",
-            "HTTP port, on all interfaces (sets http.addr, unless it is 0)", 0, kPortMax},
+            "HTTP port, on all interfaces, which needs TLS (sets http.addr, unless it is 0)", 0,
+            kPortMax},
            {"addr", 0, text, "", "HOST:PORT",
             "HTTP listen address; overrides --port (sets http.addr)"},
            {"cluster-port", 0, integer, "0", "N",
@@ -453,7 +454,7 @@ CommandSpec server_group() {
        .details = "With --dev, the broker listens only on 127.0.0.1, needs no login, and stores "
                   "its data in ~/.narad/data unless you give --data-dir.\n\n"
                   "Without --dev, it uses the same defaults and NARAD_* environment variables as "
-                  "narad serve.",
+                  "narad serve, and --port listens on all interfaces, which needs TLS.",
        .flags = {{"dev", 0, boolean, "false", "",
                   "development mode: loopback only, no authentication"},
                  {"port", 0, integer, "7942", "N", "HTTP port to listen on; 0 picks a free port", 0,

@@ -43,8 +43,6 @@ Result<std::unique_ptr<BrokerNodes>> BrokerNodes::open(const Session& s,
   auto nodes = std::make_unique<BrokerNodes>(s.env, s.args.operand(0));
   for (const Connection& connection : connections_of(s)) {
     NARAD_TRY(client::parse_server_url(connection.server));
-    const std::string warning = plaintext_login_warning(connection);
-    if (!warning.empty() && connection.server != s.login.server) complain(s.terminal, warning);
     NARAD_TRY(auto node, ServerClient::open(s.env, connection, options));
     nodes->nodes_.push_back({connection.server, std::move(node)});
   }

@@ -192,6 +192,8 @@ class Schema {
          c.security.cluster_tls_key_file);
     text("security.cluster_tls_ca_file", "NARAD_CLUSTER_TLS_CA_FILE",
          c.security.cluster_tls_ca_file);
+    flag("security.allow_plaintext_http", "NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP",
+         c.security.allow_plaintext_http);
     flag("security.allow_plaintext_raft", "NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT",
          c.security.allow_plaintext_raft);
     flag("security.allow_insecure_cluster", "NARAD_SECURITY_ALLOW_INSECURE_CLUSTER",

@@ -30,7 +30,7 @@ struct ClusterPeer {
 // meanings.cpp describes each setting. The defaults are part of the public interface.
 struct Config {
   struct Http {
-    std::string addr = ":7942";
+    std::string addr = "127.0.0.1:7942";
     Nanos read_timeout = std::chrono::seconds(10);
     Nanos write_timeout = std::chrono::seconds(30);
     Nanos idle_timeout = std::chrono::seconds(60);
@@ -161,6 +161,7 @@ struct Config {
     std::string admin_password;  // from NARAD_ADMIN_PASSWORD or admin_password_file
     std::string access_key_secret_file;
     std::string access_key_secret;  // from NARAD_ACCESS_KEY_SECRET or access_key_secret_file
+    bool allow_plaintext_http = false;
     bool allow_plaintext_raft = false;
     bool allow_insecure_cluster = false;
   } security;

@@ -25,7 +25,7 @@ ConfigInput file(std::string text) {
 TEST(Config, NothingGiven_DefaultsHold) {
   auto r = load_config({});
   ASSERT_TRUE(r) << r.error().text();
-  EXPECT_EQ(r.value().http.addr, ":7942");
+  EXPECT_EQ(r.value().http.addr, "127.0.0.1:7942");
   EXPECT_EQ(r.value().topic.default_retention_age_ms, 604'800'000);
   EXPECT_EQ(r.value().http.write_timeout, 30s);
   EXPECT_TRUE(r.value().security.enabled);
@@ -171,6 +171,22 @@ TEST(Config, Cluster_NeedsSecurityAndTlsUnlessAllowed) {
   EXPECT_TRUE(load_config(input).value().ignored.empty());
 }
 
+TEST(Config, ListenerForOtherMachines_NeedsTlsUnlessAllowed) {
+  for (const char* setting : {"http.addr", "sqs.addr"}) {
+    for (const char* address : {":1", "0.0.0.0:1", "[::]:1", "10.0.0.1:1", "127.example.com:1"}) {
+      ConfigInput plain;
+      plain.flags.emplace_back(setting, address);
+      EXPECT_THAT(problem_of(plain), HasSubstr(cat(setting, ": \"", address, "\" accepts other")));
+      ConfigInput allowed = plain;
+      allowed.env["NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP"] = "true";
+      EXPECT_TRUE(load_config(allowed)) << address;
+      ConfigInput with_tls = file(R"({"http":{"tls_cert_file":"c","tls_key_file":"k"}})");
+      with_tls.flags = plain.flags;
+      EXPECT_TRUE(load_config(with_tls)) << address;
+    }
+  }
+}
+
 TEST(Config, UpgradeWithout_IsAListOfIds) {
   ConfigInput input = file(R"({"cluster":{"upgrade_without":["c"]}})");
   EXPECT_THAT(load_config(input).value().cluster.upgrade_without, ::testing::ElementsAre("c"));
@@ -290,7 +306,7 @@ TEST(Config, Values_NameTheirSourcesAndHideSecrets) {
   ASSERT_TRUE(load_config(input, &values));
   std::string all;
   for (const SettingValue& v : values) all += cat(v.path, "=", v.value, " from ", v.source, "\n");
-  EXPECT_THAT(all, HasSubstr("http.addr=:7942 from default\n"));
+  EXPECT_THAT(all, HasSubstr("http.addr=127.0.0.1:7942 from default\n"));
   EXPECT_THAT(all, HasSubstr("cluster.secret_file=/s from narad.json, line 1, column 13\n"));
   EXPECT_THAT(all, HasSubstr("storage.data_dirs=/a,/b from NARAD_STORAGE_DATA_DIRS\n"));
   EXPECT_THAT(all, HasSubstr("NARAD_CLUSTER_SECRET=(hidden) from /s\n"));

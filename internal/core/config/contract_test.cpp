@@ -14,7 +14,7 @@ struct Row {
   const char* default_value;
 };
 constexpr Row kRows[] = {
-    {"http.addr", "NARAD_HTTP_ADDR", ":7942"},
+    {"http.addr", "NARAD_HTTP_ADDR", "127.0.0.1:7942"},
     {"http.read_timeout", "NARAD_HTTP_READ_TIMEOUT", "10s"},
     {"http.write_timeout", "NARAD_HTTP_WRITE_TIMEOUT", "30s"},
     {"http.idle_timeout", "NARAD_HTTP_IDLE_TIMEOUT", "1m0s"},
@@ -109,6 +109,7 @@ constexpr Row kRows[] = {
     {"tiering.upload_bytes_per_second", "NARAD_TIERING_UPLOAD_BYTES_PER_SECOND", "0"},
     {"tiering.roll_after", "NARAD_TIERING_ROLL_AFTER", "1h0m0s"},
     {"metrics.per_partition", "NARAD_METRICS_PER_PARTITION", "true"},
+    {"security.allow_plaintext_http", "NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP", "false"},
     {"security.allow_plaintext_raft", "NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT", "false"},
     {"security.allow_insecure_cluster", "NARAD_SECURITY_ALLOW_INSECURE_CLUSTER", "false"},
 };
@@ -142,15 +143,15 @@ struct Bound {
   std::vector<const char*> bad;
 };
 const std::vector<Bound> kBounds = {
-    {"http.addr", {":1", "0.0.0.0:7942"}, {"", " ", ":7943"}},
+    {"http.addr", {"127.0.0.2:1", "[::1]:1", "localhost:1"}, {"", " ", ":7943", "0.0.0.0:7942"}},
     {"http.read_timeout", {"1ns", "1h"}, {"0", "0s", "-1s", "10", "x", ""}},
     {"http.write_timeout", {"10001ms"}, {"10s", "0s", "-1s"}},
     {"http.idle_timeout", {"1s"}, {"0s", "-5m"}},
     {"http.shutdown_grace", {"10s"}, {"9999ms", "0s"}},
     {"http.max_consume_wait", {"0", "10s"}, {"-1ns", "10001ms", "30s"}},
     {"http.max_connections", {"0", "1"}, {"-1", "4294967296", "1.5", "1e3", " 1", ""}},
-    {"http.metrics_addr", {"", ":9100"}, {":7942", ":7943"}},
-    {"sqs.addr", {"", ":9324"}, {":7942", ":7943"}},
+    {"http.metrics_addr", {"", ":9100"}, {"127.0.0.1:7942", ":7943"}},
+    {"sqs.addr", {"", "127.0.0.1:9324"}, {":9324", "127.0.0.1:7942", ":7943"}},
     {"sqs.public_url",
      {"", "https://sqs.example.com:9324/"},
      {"sqs.example.com", "https://h/path"}},

@@ -10,7 +10,8 @@ struct Meaning {
 
 constexpr Meaning kMeanings[] = {
     {"http.addr",
-     "Address of the HTTP API, as host:port. Without a host, the node listens on all interfaces."},
+     "Address of the HTTP API, as host:port. Without a host, the node listens on all interfaces. "
+     "Any address but loopback needs TLS or security.allow_plaintext_http."},
     {"http.read_timeout", "Time limit for receiving one request."},
     {"http.write_timeout",
      "Time limit for sending one response. Above 30s, it also raises the deadline for handling a "
@@ -52,7 +53,8 @@ constexpr Meaning kMeanings[] = {
      "its number of messages."},
     {"sqs.addr",
      "Address of the SQS endpoint, such as :9324. It has the TLS certificate, the timeouts and the "
-     "limits of http.addr. If it is empty, there is no such endpoint."},
+     "limits of http.addr, and likewise needs TLS outside loopback. If it is empty, there is no "
+     "such endpoint."},
     {"sqs.public_url",
      "The start of every queue URL, such as https://sqs.example.com. If it is empty, a queue URL "
      "names the host that the client called."},
@@ -253,6 +255,10 @@ constexpr Meaning kMeanings[] = {
      "PEM certificate chain for TLS between nodes. Set all three cluster_tls files or none."},
     {"security.cluster_tls_key_file", "PEM private key for security.cluster_tls_cert_file."},
     {"security.cluster_tls_ca_file", "PEM file of the CA certificates that verify other nodes."},
+    {"security.allow_plaintext_http",
+     "Lets http.addr and sqs.addr accept other machines without TLS, for example behind a proxy "
+     "that ends TLS. The variable also lets the CLI send a password to another machine without "
+     "TLS."},
     {"security.allow_plaintext_raft", "Lets a cluster start without TLS between nodes."},
     {"security.allow_insecure_cluster", "Lets a cluster start with security.enabled=false."},
     {"audit.file",

@@ -129,6 +129,30 @@ void validate_sqs(const Config& c, Problems& problems) {
   }
 }
 
+// Whether other machines may reach a listener at host:port. Text without a port opens no listener.
+bool is_open_to_network(std::string_view address) {
+  const std::size_t colon = address.rfind(':');
+  if (colon == std::string_view::npos || address.find('/') != std::string_view::npos) return false;
+  std::string_view host = address.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  const auto ip = parse_ip_address(host);
+  return ip ? !ip->is_loopback() : host != "localhost";
+}
+
+void validate_client_security(const Config& c, Problems& problems) {
+  if (!c.http.tls_cert_file.empty() || c.security.allow_plaintext_http) return;
+  for (const auto& [name, address] :
+       {std::pair("http.addr", c.http.addr), std::pair("sqs.addr", c.sqs.addr)}) {
+    if (!is_open_to_network(address)) continue;
+    problems.push_back(
+        cat(name, ": \"", address,
+            "\" accepts other machines without TLS, so the network could read logins and messages; "
+            "set http.tls_cert_file and http.tls_key_file, or listen on 127.0.0.1, or set "
+            "security.allow_plaintext_http (NARAD_SECURITY_ALLOW_PLAINTEXT_HTTP=true) if the "
+            "network is trusted"));
+  }
+}
+
 void validate_cluster_security(const Config& c, Problems& problems) {
   if (c.cluster.peers.empty()) return;
   if (!c.security.enabled && !c.security.allow_insecure_cluster) {
@@ -314,6 +338,7 @@ std::vector<std::string> validate(Config& c) {
   validate_peers(c, problems);
   validate_addresses(c, problems);
   validate_sqs(c, problems);
+  validate_client_security(c, problems);
   validate_cluster_security(c, problems);
   if (!c.cluster.peers.empty() && c.security.enabled) {
     require(!c.cluster.secret.empty() || !c.cluster.secret_file.empty(),
