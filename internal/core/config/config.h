@@ -89,7 +89,7 @@ struct Config {
   struct Topics {
     std::uint32_t default_partitions = 3;
     std::uint32_t max_partitions = 108;
-    std::int64_t default_retention_age_ms = 604'800'000;
+    std::int64_t default_retention_age_ms = 0;  // 0: forever
     std::int64_t default_visibility_timeout_ms = 30'000;
     std::int64_t default_max_in_flight_per_partition = 1024;
     std::int64_t default_max_acked_ahead_per_partition = 100'000'000;

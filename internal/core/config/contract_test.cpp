@@ -47,7 +47,7 @@ constexpr Row kRows[] = {
     {"ingress.max_backlog_bytes", "NARAD_INGRESS_MAX_BACKLOG_BYTES", "10737418240"},
     {"topic.default_partitions", "NARAD_TOPIC_DEFAULT_PARTITIONS", "3"},
     {"topic.max_partitions", "NARAD_TOPIC_MAX_PARTITIONS", "108"},
-    {"topic.default_retention_age_ms", "NARAD_TOPIC_DEFAULT_RETENTION_AGE_MS", "604800000"},
+    {"topic.default_retention_age_ms", "NARAD_TOPIC_DEFAULT_RETENTION_AGE_MS", "0"},
     {"topic.default_visibility_timeout_ms", "NARAD_TOPIC_DEFAULT_VISIBILITY_TIMEOUT_MS", "30000"},
     {"topic.default_max_in_flight_per_partition", "NARAD_TOPIC_DEFAULT_MAX_IN_FLIGHT_PER_PARTITION",
      "1024"},

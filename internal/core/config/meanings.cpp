@@ -127,8 +127,9 @@ constexpr Meaning kMeanings[] = {
      "Number of partitions of a new topic, unless its creator gives a number."},
     {"topic.max_partitions", "Maximum number of partitions of a topic."},
     {"topic.default_retention_age_ms",
-     "Retention of a new topic, unless its creator gives a retention. At least 3600000, or 0 to "
-     "keep messages forever."},
+     "Retention of a new topic, unless its creator gives a retention or a parent. 0 keeps "
+     "unsettled messages forever. Any other value is at least 3600000, and deletes messages at "
+     "that age, even if nobody has consumed them."},
     {"topic.default_visibility_timeout_ms",
      "Default time that a consumer has to ack a message before it is delivered again. 0 selects "
      "30000."},
