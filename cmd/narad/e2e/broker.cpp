@@ -34,6 +34,9 @@ void Broker::launch() {
   if (child.env.contains("NARAD_CLUSTER_PEERS")) {
     child.env.try_emplace("NARAD_SECURITY_ALLOW_INSECURE_CLUSTER", "true");
     child.env.try_emplace("NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT", "true");
+    // Tests of replication name their factor. An empty value selects the node's own default.
+    if (child.env.try_emplace("NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR", "1").first->second.empty())
+      child.env.erase("NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR");
   }
   // The disk of the test machine may be nearly full.
   child.env.try_emplace("NARAD_MOVES_MAX_DISK_PERCENT", "100");

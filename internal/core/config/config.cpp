@@ -413,6 +413,9 @@ class Loader {
     }
     for (const auto& [path, value] : input_.flags) apply_flag(path, value);
     check_retired();
+    if (!config_.cluster.peers.empty() &&
+        schema_.find("topic.default_replication_factor")->source.empty())
+      config_.topic.default_replication_factor = 3;
     config_.cluster.bootstrap = input_.bootstrap;
     config_.http.local_hosts_only = input_.dev;
     config_.cluster.secret = secret(kClusterSecret, config_.cluster.secret_file);

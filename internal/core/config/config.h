@@ -93,7 +93,7 @@ struct Config {
     std::int64_t default_visibility_timeout_ms = 30'000;
     std::int64_t default_max_in_flight_per_partition = 1024;
     std::int64_t default_max_acked_ahead_per_partition = 100'000'000;
-    std::uint32_t default_replication_factor = 1;
+    std::uint32_t default_replication_factor = 1;  // with peers, load_config() starts from 3
   } topic;
 
   struct Replication {

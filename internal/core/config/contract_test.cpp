@@ -259,6 +259,17 @@ TEST(ConfigContract, SecretAndPassword_ComeFromTheEnvironmentOnly) {
   }
 }
 
+TEST(ConfigContract, DefaultReplicationFactorInACluster_IsThreeUnlessItIsNamed) {
+  ConfigInput input;
+  input.env = {{"NARAD_CLUSTER_PEERS", "a@h1:7943,b@h2:7943,c@h3:7943"},
+               {"NARAD_NODE_ID", "a"},
+               {"NARAD_CLUSTER_SECRET", "s"},
+               {"NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT", "true"}};
+  EXPECT_EQ(load_config(input).value().topic.default_replication_factor, 3u);
+  input.env["NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR"] = "1";
+  EXPECT_EQ(load_config(input).value().topic.default_replication_factor, 1u);
+}
+
 TEST(ConfigContract, DefaultReplicationFactorInACluster_IsAtMostSeven) {
   ConfigInput input;
   input.env = {{"NARAD_CLUSTER_PEERS", "a@h1:7943,b@h2:7943,c@h3:7943"},

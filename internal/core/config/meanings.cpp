@@ -139,9 +139,9 @@ constexpr Meaning kMeanings[] = {
      "Default limit on the acks that one partition holds for messages after its oldest unacked "
      "message."},
     {"topic.default_replication_factor",
-     "Number of copies of each partition of a new topic, unless its creator gives a number. From 1 "
-     "to 7, and 1 on a node without peers. A new topic is refused while the cluster has fewer "
-     "members than that. narad cluster init sets this to 3."},
+     "Number of copies of each partition of a new topic, unless its creator gives a number or a "
+     "parent. With cluster.peers, the default is 3, and the value is from 1 to 7. Without peers, "
+     "it is 1. A new topic is refused while the cluster has fewer members than copies."},
     {"replication.failover_after",
      "How long a node may be silent before its replicated partitions get other owners, and before "
      "it is dropped from their in-sync sets. It also paces the probes of links between nodes. From "
