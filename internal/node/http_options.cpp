@@ -8,6 +8,8 @@
 #include "internal/frontend/api/readiness_gate.h"
 #include "internal/frontend/sqs/queue_attributes.h"
 #include "internal/node/node.h"
+#include "internal/storage/datadir/names.h"
+#include "pkg/base/text.h"
 
 namespace narad::node {
 
@@ -47,6 +49,10 @@ security::Options security_options(const Config& config, const NodeOptions& node
   options.bytes_per_second = config.limits.bytes_per_second;
   options.audit_file = config.audit.file;
   options.access_key_secret = config.security.access_key_secret;
+  if (node.generates_master_secret && config.cluster.peers.empty()) {
+    options.generated_secret_file =
+        cat(config.storage.data_dir, '/', datadir::kAccessKeySecretName);
+  }
   return options;
 }
 

@@ -72,6 +72,8 @@ struct NodeOptions {
   std::uint64_t reason_bytes = 64U << 20U;         // for the reasons of nacks
   std::uint64_t mirror_queue_bytes = 128U << 20U;  // of other nodes' records that wait for the disk
   security::PasswordKeeper* password_keeper = nullptr;  // must outlive the node
+  // Whether a single node may keep a master secret of access keys in its data directory.
+  bool generates_master_secret = false;
   // Raft log entries between two snapshots. A tenth as many are kept after a snapshot covers them.
   std::uint64_t raft_snapshot_entries = raftnode::Options().snapshot_entries;
   // For simulation: wraps the broker as the dispatcher's commit target. Empty: no wrapper.

@@ -45,6 +45,32 @@ TEST(AccessKeys, KeyFromBeforeAMasterSecret_StaysValid) {
             objstore::sigv4::signing_key(key.secret, kKeyScope));
 }
 
+TEST(AccessKeys, KeyUnderAGeneratedSecret_NeedsItUnlessItWasExported) {
+  sim::Solo solo;
+  AccessKeys keys("");
+  keys.set_generated_secret("generated");
+  const NewAccessKey key = keys.generate(solo.env().random, UnixMillis(1));
+  EXPECT_EQ(keys.master_secret_of(key.stored), "current");
+  EXPECT_EQ(signing_key_under("", key.stored), std::nullopt);
+  const AccessKey exported =
+      keys.for_export(state_with_keys({key.stored}))->users.find("app")->access_keys.at(0);
+  for (const char* master : {"", "of another cluster"}) {
+    EXPECT_EQ(signing_key_under(master, exported),
+              objstore::sigv4::signing_key(key.secret, kKeyScope));
+  }
+}
+
+TEST(AccessKeys, KeyUnderAGeneratedSecret_StaysValidWhenOneIsConfigured) {
+  sim::Solo solo;
+  AccessKeys before(""), after("master");
+  before.set_generated_secret("generated");
+  after.set_generated_secret("generated");
+  const NewAccessKey key = before.generate(solo.env().random, UnixMillis(1));
+  ASSERT_NE(after.user_of(state_with_keys({key.stored}), key.stored.id), nullptr);
+  EXPECT_EQ(after.signing_key(key.stored.id, kKeyScope),
+            objstore::sigv4::signing_key(key.secret, kKeyScope));
+}
+
 TEST(AccessKeys, Cache_FollowsTheScopeAndTheUsers) {
   sim::Solo solo;
   AccessKeys keys("master");

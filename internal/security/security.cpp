@@ -6,6 +6,7 @@
 #include "internal/security/credentials.h"
 #include "internal/security/password.h"
 #include "pkg/base/text.h"
+#include "pkg/env/fs.h"
 
 namespace narad::security {
 namespace {
@@ -17,6 +18,20 @@ std::string random_password(Random& random) {
   std::replace(text.begin(), text.end(), '+', '-');
   std::replace(text.begin(), text.end(), '/', '_');
   return text;
+}
+
+// Returns the line of the file, or "" if the file does not exist.
+Result<std::string> read_generated_secret(FileSystem& fs, const std::string& path) {
+  const auto content = read_file(fs, path, 4096);
+  if (!content && content.error().code() == Errc::not_found) return std::string();
+  if (!content) return content.error().with_context("read the master secret of access keys");
+  const std::string text = to_text(content.value());
+  std::string line = text.substr(0, text.find_first_of("\r\n"));
+  if (!line.empty()) return line;
+  return Error(Errc::data_loss,
+               cat(path,
+                   " should hold the master secret of access keys, but is empty; restore it, "
+                   "or remove it and replace the access keys"));
 }
 
 // An imported admin does not count until it has a password.
@@ -63,6 +78,14 @@ Task<Result<void>> Security::start() {
     if (auto valid = check_admin_password(options_.admin_password); !valid) {
       co_return valid.error().with_context("NARAD_ADMIN_PASSWORD");
     }
+  }
+  if (!options_.generated_secret_file.empty()) {
+    auto read = [&fs = env_.fs, path = options_.generated_secret_file] {
+      return read_generated_secret(fs, path);
+    };
+    NARAD_CO_TRY(std::string secret,
+                 co_await blocking(env_, "read the master secret", std::move(read)));
+    access_keys_.set_generated_secret(std::move(secret));
   }
   NARAD_CO_TRY(co_await audit_.open());
   if (enabled()) {
@@ -239,7 +262,34 @@ Task<Result<User>> Security::set_password(metastore::UserPtr user, std::string p
   co_return co_await propose(std::move(command));
 }
 
+// The secret is durable before any key depends on it.
+Task<Result<void>> Security::ensure_master_secret() {
+  const Mutex::Guard guard = co_await secret_file_lock_.lock();
+  if (access_keys_.has_master_secret()) co_return ok();
+  if (options_.generated_secret_file.empty()) {
+    co_return Error(Errc::conflict,
+                    "this node has no master secret, so a copy of the metastore would reveal the "
+                    "key: give every node the same secret in security.access_key_secret_file or "
+                    "NARAD_ACCESS_KEY_SECRET, and restart the nodes one at a time");
+  }
+  if (new_secret_.empty()) new_secret_ = random_password(env_.random);
+  auto store = [&fs = env_.fs, path = options_.generated_secret_file,
+                fresh = new_secret_]() -> Result<std::string> {
+    // The operator may have put the file back since the start.
+    NARAD_TRY(std::string secret, read_generated_secret(fs, path));
+    if (secret.empty()) secret = fresh;
+    const std::string line = secret + '\n';
+    NARAD_TRY(replace_file(fs, path, as_bytes(line)));
+    return secret;
+  };
+  NARAD_CO_TRY(std::string stored,
+               co_await blocking(env_, "store the master secret", std::move(store)));
+  access_keys_.set_generated_secret(std::move(stored));
+  co_return ok();
+}
+
 Task<Result<NewAccessKey>> Security::add_access_key(metastore::UserPtr user) {
+  NARAD_CO_TRY(co_await ensure_master_secret());
   NewAccessKey key = access_keys_.generate(env_.random, env_.clock.wall_millis());
   metastore::Command command =
       metastore::AddAccessKey{user->username, user->changed_at, key.stored};

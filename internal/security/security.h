@@ -16,6 +16,7 @@
 #include "internal/security/authenticator.h"
 #include "internal/security/password_keeper.h"
 #include "internal/security/rates.h"
+#include "pkg/async/event.h"
 
 namespace narad::security {
 
@@ -29,6 +30,9 @@ struct Options {
   std::string audit_file;                     // empty: no audit log
   PasswordKeeper* password_keeper = nullptr;  // null: a generated password is only logged
   std::string access_key_secret = {};         // the master secret of AccessKeys
+  // The file in which a single node keeps the master secret that it generates for its first access
+  // key. Empty in a cluster, whose nodes must share one secret.
+  std::string generated_secret_file = {};
 };
 
 // Validates a configured root password, on which the API's validation has not run. If an
@@ -49,9 +53,9 @@ class Security {
   Security(const Security&) = delete;
   ~Security();  // REQUIRES: stop() has ended, or start() was never called
 
-  // Opens the audit log and starts the task that creates the root user. Fails if the audit file
-  // cannot be opened, or if the admin password is invalid for bcrypt or cannot be sent with HTTP
-  // Basic.
+  // Opens the audit log and starts the task that creates the root user. Fails if the audit file or
+  // the generated master secret cannot be read, or if the admin password is invalid for bcrypt or
+  // cannot be sent with HTTP Basic.
   Task<Result<void>> start();
   Task<void> stop();
   // Reopens the audit file. Called on SIGHUP.
@@ -72,6 +76,7 @@ class Security {
   Task<Result<User>> set_grants(metastore::UserPtr user, std::vector<Grant> grants);
   Task<Result<User>> set_password(metastore::UserPtr user, std::string password);
   Task<Result<User>> delete_user(metastore::UserPtr user);
+  // Also returns conflict if the node has no master secret, and may not generate one.
   Task<Result<NewAccessKey>> add_access_key(metastore::UserPtr user);
   Task<Result<User>> remove_access_key(std::string username, std::string id);
   // Proposes any command that changes a user.
@@ -79,6 +84,7 @@ class Security {
 
  private:
   Task<Result<std::string>> hash(std::string password);
+  Task<Result<void>> ensure_master_secret();
   Task<void> seed_loop();
   Task<void> ensure_admin();
   Task<Result<User>> seed(std::string password, std::string& hashed);
@@ -89,6 +95,8 @@ class Security {
   const Options options_;
   Authenticator authenticator_;
   AccessKeys access_keys_{options_.access_key_secret};
+  Mutex secret_file_lock_{env_};
+  std::string new_secret_;  // the same in every attempt to store it
   Rates rates_;
   Audit audit_;
   TaskGroup tasks_;

@@ -46,6 +46,41 @@ Options with_password(std::string password) {
   return options;
 }
 
+Result<NewAccessKey> add_key_of_app(World& w) {
+  w.add_user("app");
+  return w.solo.run(
+      [&w](Env&) { return w.security->add_access_key(w.proposer.view()->users.get("app")); });
+}
+
+TEST(MasterSecret, ClusterWithoutOne_CreatesNoKey) {
+  World w;
+  ASSERT_TRUE(w.start());
+  EXPECT_EQ(add_key_of_app(w).error().code(), Errc::conflict);
+  EXPECT_TRUE(w.proposer.view()->users.find("app")->access_keys.empty());
+}
+
+TEST(MasterSecret, SingleNode_GeneratesOneAndReadsItAfterARestart) {
+  World w;
+  Options options;
+  options.generated_secret_file = "/access-key-secret";
+  ASSERT_TRUE(w.start(options));
+  const AccessKey key = add_key_of_app(w).value().stored;
+  EXPECT_EQ(AccessKeys("").master_secret_of(key), "other");
+  w.solo.run([&w](Env&) { return w.security->stop(); });
+  ASSERT_TRUE(w.start(options));
+  EXPECT_EQ(w.security->access_keys().master_secret_of(key), "current");
+}
+
+TEST(MasterSecret, FileThatCannotBeWritten_CreatesNoKey) {
+  World w;
+  Options options;
+  options.generated_secret_file = "/missing/access-key-secret";
+  ASSERT_TRUE(w.start(options));
+  EXPECT_EQ(add_key_of_app(w).error().code(), Errc::not_found);
+  EXPECT_FALSE(w.security->access_keys().has_master_secret());
+  EXPECT_TRUE(w.proposer.view()->users.find("app")->access_keys.empty());
+}
+
 TEST(Seeding, NoUser_MakesRootWithTheGivenPassword) {
   World w;
   ASSERT_TRUE(w.start(with_password("given")));

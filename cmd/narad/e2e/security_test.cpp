@@ -337,6 +337,26 @@ TEST_F(Security, UserCommands_PrintWhatReleaseTwoPrints) {
   EXPECT_EQ(ran.err, "narad: http 404: user not found: svc\n");
 }
 
+TEST_F(Security, KeyOfASingleNode_IsProtectedAndSurvivesARestoreElsewhere) {
+  const std::map<std::string, std::string> root{{"NARAD_USER", "admin"}, {"NARAD_PASS", "first"}};
+  Broker lost(data_, secured());
+  start(lost);
+  ASSERT_EQ(
+      narad(lost, {"user", "add", "app", "--user-password", "secret", "--grant", "produce:q"}, root)
+          .exit.code,
+      0);
+  EXPECT_THAT(narad(lost, {"user", "key", "add", "app"}, root).out,
+              HasSubstr(R"("master_secret": "current")"));
+  const std::string file = directory_ / "backup.ndjson";
+  ASSERT_EQ(narad(lost, {"cluster", "backup", file}, root).exit.code, 0);
+  lost.destroy();
+  Broker fresh(directory_ / "fresh", secured());
+  start(fresh);
+  ASSERT_EQ(narad(fresh, {"cluster", "restore", file, "--yes"}, root).exit.code, 0);
+  EXPECT_THAT(narad(fresh, {"user", "key", "ls", "app"}, root).out,
+              HasSubstr(R"("master_secret": "none")"));
+}
+
 TEST_F(Security, KeyCommands_AddListAndRevoke) {
   Broker broker(data_, secured());
   start(broker);

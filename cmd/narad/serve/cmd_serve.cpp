@@ -326,6 +326,7 @@ int run_node(SettingSources sources, Terminal& terminal, int bad_config_status,
   node_options.io_loops = runtime.io_loops();
   node_options.reserve = &reserve;
   node_options.password_keeper = &password_file;
+  node_options.generates_master_secret = true;
   Certificates certificates(env);
   StoreEnv store_env(env);
   Result<void> opened = certificates.open(config.value());

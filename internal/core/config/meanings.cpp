@@ -250,8 +250,9 @@ constexpr Meaning kMeanings[] = {
      "File that holds the first password of the user admin, instead of NARAD_ADMIN_PASSWORD."},
     {"security.access_key_secret_file",
      "File that holds the secret from which the secrets of access keys are derived, instead of "
-     "NARAD_ACCESS_KEY_SECRET. It must be the same on every node. Without it, anyone who can read "
-     "the metastore's files can compute the secrets of the access keys."},
+     "NARAD_ACCESS_KEY_SECRET. It must be the same on every node. Without it, a single node "
+     "generates "
+     "one in its data directory, and a cluster creates no access key."},
     {"security.cluster_tls_cert_file",
      "PEM certificate chain for TLS between nodes. Set all three cluster_tls files or none."},
     {"security.cluster_tls_key_file", "PEM private key for security.cluster_tls_cert_file."},

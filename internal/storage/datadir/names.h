@@ -16,6 +16,8 @@ inline constexpr const char* kClockConfirmedName = "clock.confirmed";
 inline constexpr const char* kDrainingName = "draining";
 inline constexpr const char* kAuditName = "audit";
 inline constexpr const char* kAdminPasswordName = "admin-password";
+// The master secret of access keys that a single node has generated.
+inline constexpr const char* kAccessKeySecretName = "access-key-secret";
 // The copies of node.json and the metastore that `narad recover quorum` keeps.
 inline constexpr const char* kBeforeRecoveryName = "before-recovery";
 // Exists while `narad fsck --repair` or `--undo` changes files. No node starts until it is gone.
@@ -44,10 +46,12 @@ inline constexpr const char* kUnfinishedTopicName = "topic.incarnation.tmp";
 // Returns true if `name` is expected at the top of a disk.
 inline bool is_top_level_name(std::string_view name) {
   static constexpr std::string_view kNames[] = {
-      kLockName,           kIdentityName,      kIngressName, kMetastoreName,      kClockName,
-      kDrainingName,       kAuditName,         kDiskIdName,  kTopicsName,         kStagingName,
-      kQuarantineName,     kDeletedName,       kReserveName, kRepairingName,      kUndoName,
-      kBeforeRecoveryName, kAdminPasswordName, kMirrorName,  kClockConfirmedName, "lost+found"};
+      kLockName,          kIdentityName,  kIngressName,        kMetastoreName,
+      kClockName,         kDrainingName,  kAuditName,          kDiskIdName,
+      kTopicsName,        kStagingName,   kQuarantineName,     kDeletedName,
+      kReserveName,       kRepairingName, kUndoName,           kBeforeRecoveryName,
+      kAdminPasswordName, kMirrorName,    kClockConfirmedName, kAccessKeySecretName,
+      "lost+found"};
   return std::ranges::find(kNames, name) != std::end(kNames);
 }
 

@@ -57,8 +57,8 @@ Task<http::Response> export_definitions(Context& context, http::Request request)
     co_return forbidden("only root can export password hashes and access keys");
   if (auto current = co_await context.broker.catch_up(); !current)
     co_return fail(context.env.log, "export", current.error());
-  auto job = [view = context.broker.view(), with = secrets.value(),
-              check = context.options.check_queue_attribute] {
+  auto job = [view = context.security.access_keys().for_export(*context.broker.view()),
+              with = secrets.value(), check = context.options.check_queue_attribute] {
     return encode_definitions(*view, with, check);
   };
   std::string body = co_await blocking(context.env, "export", std::move(job));

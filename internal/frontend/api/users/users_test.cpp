@@ -10,9 +10,15 @@
 namespace narad::api {
 namespace {
 
+security::Options with_master_secret() {
+  security::Options options;
+  options.access_key_secret = "master";
+  return options;
+}
+
 // Root "admin", "deputy" with an admin grant, and "svc" without a grant.
 struct Users : SecuredFixture {
-  Users() {
+  Users() : SecuredFixture(with_master_secret()) {
     add("deputy", {{GrantAction::admin, {}}});
     add("svc", {});
     as("admin");
@@ -50,7 +56,7 @@ TEST(AccessKeyRoutes, ShowTheSecretOnce_AndNeverItsSeed) {
   const AccessKey key = f.row("svc")->access_keys.at(0);
   const std::string shown =
       cat(R"({"access_key_id":")", key.id, R"(","username":"svc","created_at_ms":)", key.created_at,
-          R"(,"master_secret":"none")");
+          R"(,"master_secret":"current")");
   EXPECT_TRUE(made.body.starts_with(shown + R"(,"secret_access_key":")")) << made.body;
   EXPECT_EQ(f.get("/v1/users/svc/keys").body, cat('[', shown, "}]\n"));
   f.as("admin");

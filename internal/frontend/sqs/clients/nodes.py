@@ -219,6 +219,7 @@ class Cluster(ExitStack):
         peers = ",".join(f"{node.name}@{node.settings['NARAD_CLUSTER_ADDR']}" for node in self.nodes)
         for node in self.nodes if size > 1 else []:
             node.settings |= {
+                "NARAD_ACCESS_KEY_SECRET": "the master secret of the test cluster",
                 "NARAD_CLUSTER_PEERS": peers,
                 "NARAD_CLUSTER_SECRET": "the secret of the test cluster, long enough",
                 "NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT": "true",
