@@ -54,6 +54,7 @@ class LoneNode : public testing::Test {
   void boot() {
     machine.boot([](Env& env) {
       Config c;
+      c.http.addr = ":7942";
       c.storage.data_dir = "/data";
       return std::make_shared<Running>(env, c, small_segments());
     });

@@ -4,6 +4,7 @@ namespace narad::node {
 
 Config cluster_config(const std::string& id, int nodes) {
   Config c;
+  c.http.addr = ":7942";
   c.storage.data_dir = "/data";
   c.cluster.node_id = id;
   c.cluster.secret = "secret";

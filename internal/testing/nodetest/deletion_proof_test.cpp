@@ -16,6 +16,7 @@ using namespace std::chrono_literals;
 
 Config config() {
   Config c;
+  c.http.addr = ":7942";
   c.storage.data_dir = "/data";
   c.timing.dispatch_retry = Nanos(100ms);
   c.timing.dispatch_grace = Nanos(1h);

@@ -10,6 +10,7 @@ using namespace std::chrono_literals;
 
 bool start_with(Cluster& c, std::string volume) {
   Config config;
+  config.http.addr = ":7942";
   config.storage.data_dir = "/data";
   config.storage.data_dirs = {std::move(volume)};
   c.machine(1).boot([config](Env& env) { return std::make_shared<Running>(env, config); });

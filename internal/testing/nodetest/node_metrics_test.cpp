@@ -28,6 +28,7 @@ class Measured : public testing::Test {
   void boot() {
     machine.boot([](Env& env) {
       Config c;
+      c.http.addr = ":7942";
       c.storage.data_dir = "/data";
       c.security.enabled = false;
       NodeOptions o;

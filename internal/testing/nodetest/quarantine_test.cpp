@@ -14,6 +14,7 @@ void put(FileSystem& fs, const std::string& path, std::size_t bytes) {
 
 Task<void> one_life(Env& env, double* copies, double* bytes) {
   Config config;
+  config.http.addr = ":7942";
   config.storage.data_dir = "/data";
   NodeOptions options;
   options.serve_http = false;

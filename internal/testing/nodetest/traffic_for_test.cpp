@@ -4,6 +4,7 @@ namespace narad::node {
 
 Config lone_config() {
   Config config;
+  config.http.addr = ":7942";
   config.storage.data_dir = "/data";
   return config;
 }

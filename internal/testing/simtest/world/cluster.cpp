@@ -21,6 +21,7 @@ constexpr std::uint64_t kDiskBytes = 128U << 20U;
 
 Config config_of(const Cluster& cluster, int node, int founders) {
   Config config;
+  config.http.addr = ":7942";
   config.sqs.addr = cat(':', kSqsPort);
   config.security.enabled = false;
   config.storage.data_dir = "/data";

@@ -71,6 +71,7 @@ void quicken(const sim::Sim& sim, Knobs& k) {
 Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick, int nodes) {
   Rng r = sim.stream("knobs");
   Knobs k;
+  k.config.http.addr = ":7942";
   const auto pick = [&](std::initializer_list<std::uint64_t> from) {
     return *(from.begin() + static_cast<std::ptrdiff_t>(r.below(from.size())));
   };

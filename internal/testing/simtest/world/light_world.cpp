@@ -22,6 +22,7 @@ LightWorld::LightWorld(const sim::Plan& plan, const sim::RunRequest& request, bo
 
 void LightWorld::boot(sim::Machine& machine) {
   Config config;
+  config.http.addr = ":7942";
   config.storage.data_dir = "/data";
   config.cluster.node_id = machine.host();
   config.cluster.secret = "secret";
