@@ -47,7 +47,8 @@ class Errors : public ::testing::Test {
   void make_data() {
     Broker broker(dir / "data");
     ASSERT_TRUE(broker.start()) << broker.why();
-    broker.create_topic("t", 1);
+    const std::string topic = R"({"name":"t","partitions":1,"retention_ms":604800000})";
+    ASSERT_EQ(Http(broker.port()).post("/v1/topics", topic)->status, 201);
     ASSERT_EQ(Http(broker.port()).post("/v1/topics/t/produce", "kept")->status, 202);
     ASSERT_TRUE(await_records(broker.port(), "t", 1, std::chrono::seconds(10)));
     ASSERT_EQ(broker.terminate()->code, 0);

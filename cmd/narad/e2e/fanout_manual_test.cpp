@@ -35,7 +35,7 @@ TEST(OneCopyPage, CommandsForAReplicaTopic_Work) {
   EXPECT_THAT(ran.out, first_is("notes-copy", "note", "1"));
   EXPECT_THAT(ran.out, HasSubstr("replica of notes"));
   EXPECT_THAT(ran.out, HasSubstr("copies"));
-  EXPECT_THAT(ran.err, HasSubstr("the replica topic notes-copy keeps messages for only 168h"));
+  EXPECT_THAT(ran.err, HasSubstr("the replica topic notes-copy keeps messages for only 720h"));
 }
 
 TEST(FanoutCli, CommandsThatLeaveMessagesOut_SaySo) {

@@ -399,9 +399,10 @@ CommandSpec topic_add_command() {
       .operands_max = 1,
       .summary = "Create a topic",
       .details =
-          "Prints the new topic. Settings that you omit take the server's defaults.\n\n"
-          "  narad topic add orders --partitions 6 --retention 7d\n\n"
-          "With --jobs, the topic is a job queue, which deletes no unfinished job. The command "
+          "Prints the new topic. Settings that you omit take the server's defaults. With those, "
+          "unsettled messages stay forever, and finished work is freed after 1h.\n\n"
+          "  narad topic add orders --partitions 6\n\n"
+          "With --jobs, the topic is a job queue, which sets failing jobs aside. The command "
           "creates the dead-letter topic NAME-dead first, and then NAME with 10 deliveries and a "
           "backoff of 1s that triples up to 1h. Both get a retention of forever, and free finished "
           "work after 1h. Other flags override these choices. --retention, --keep-acked, "

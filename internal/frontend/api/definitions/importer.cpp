@@ -280,8 +280,10 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
   body.settings.retries.max_deliveries.reset();
   body.settings.retries.dead_letter_topic.reset();
   add_default_backoff(body.settings.retries);
+  const metastore::TopicRowPtr parent = view()->topics.get(wanted.parent);
   NARAD_TRY(metastore::ChildSpec resolved,
-            resolve_create(std::move(body), context_.options, kDefinitions));
+            resolve_create(std::move(body), context_.options, kDefinitions,
+                           parent ? &parent->topic : nullptr));
   metastore::TopicSpec spec = std::move(resolved.topic);
   if (spec.partitions == 0 && !wanted.replica)
     spec.partitions = context_.options.default_partitions;
@@ -290,11 +292,6 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
     NARAD_TRY(validate_username(spec.owner));
   }
   spec.check_letter_case = !spelled_twice_.contains(folded_name(wanted.name));
-  if (!wanted.settings.keep_acked) {
-    const auto original = wanted.replica ? view()->topics.get(wanted.parent) : nullptr;
-    spec.keep_acked = original ? metastore::default_keep_acked(spec, &original->topic)
-                               : keep_acked_of_new_topic(spec);
-  }
   return spec;
 }
 

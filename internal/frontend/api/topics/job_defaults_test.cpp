@@ -8,6 +8,7 @@ namespace narad::api {
 namespace {
 
 struct DefaultsFixture : Fixture {
+  using Fixture::Fixture;
   Topic created(const std::string& name, std::string more = {}) {
     topic(name, std::move(more));
     return broker.view()->topics.get(name)->topic;
@@ -45,6 +46,36 @@ TEST(JobDefaults, TopicThatBecomesAnArchive_KeepsItsAckedMessages) {
   EXPECT_EQ(tiering.keep_acked, 0);
   EXPECT_EQ(f.created("copy", R"(,"parent":"usual","replica":true,"retention_ms":-1)").keep_acked,
             0);
+}
+
+Options without_retention() {
+  Options options;
+  options.default_retention_ms = 0;
+  return options;
+}
+
+TEST(JobDefaults, ForeverByDefault_FreesFinishedWorkAndOnlyARequestMakesAnArchive) {
+  DefaultsFixture f(without_retention());
+  const Topic usual = f.created("usual");
+  EXPECT_EQ(usual.retention_ms, 0);
+  EXPECT_EQ(usual.keep_acked, 3'600'000);
+  EXPECT_EQ(f.created("zero", R"(,"retention_ms":0)").keep_acked, 0);
+  EXPECT_EQ(f.created("minus", R"(,"retention_ms":-1)").keep_acked, 0);
+  EXPECT_EQ(f.created("copy", R"(,"parent":"usual","replica":true)").keep_acked, 3'600'000);
+  EXPECT_EQ(f.created("kept", R"(,"parent":"usual","replica":true,"retention_ms":0)").keep_acked,
+            0);
+}
+
+TEST(JobDefaults, ForeverByDefault_AResetKeepsFreeingAndARequestEndsIt) {
+  DefaultsFixture f(without_retention());
+  (void)f.created("t", R"(,"retention_ms":7200000)");
+  const auto stored = [&f] { return f.broker.view()->topics.get("t")->topic; };
+  ASSERT_EQ(f.patch("/v1/topics/t", R"({"reset_retention":true})").status, 200);
+  EXPECT_EQ(stored().retention_ms, 0);
+  EXPECT_EQ(stored().keep_acked, 3'600'000);
+  EXPECT_NE(f.patch("/v1/topics/t", R"({"retention_ms":0})").body.find("kept forever too"),
+            std::string::npos);
+  EXPECT_EQ(stored().keep_acked, 0);
 }
 
 TEST(JobDefaults, ImportMakesAnArchiveButNamesTheHour_ANoteSaysSo) {

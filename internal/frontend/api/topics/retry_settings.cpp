@@ -58,7 +58,7 @@ std::vector<std::string> surprises_of(const Topic* before, const Topic& after,
                            "redelivery_backoff_multiplier"));
   }
   if (after.retention_ms == 0 && after.keep_acked == 0 && !names_keep_acked && !after.tiered() &&
-      (before == nullptr || before->retention_ms != 0)) {
+      (before == nullptr || before->retention_ms != 0 || before->keep_acked != 0)) {
     warnings.emplace_back(
         "acked messages are kept forever too, so the topic only grows: for a job queue, set "
         "keep_acked_ms to a time");

@@ -17,6 +17,10 @@ constexpr std::int64_t kKeepForEver = -1;
 
 bool is_retention(const TopicSetting& setting) { return setting.name == "retention_ms"; }
 
+bool starts_tiering(const Topic& topic, const metastore::TopicPatch& patch) {
+  return !topic.tiered() && patch.local_retention_ms.value_or(0) != 0;
+}
+
 // Returns the multiplier as it is kept, or -1 if it is invalid.
 std::int64_t parse_multiplier(json::Value value) {
   const double percent = value.is(json::Kind::number) ? 100 * value.as_double().value_or(0) : 0;
@@ -149,19 +153,22 @@ void add_default_backoff(metastore::RetryPatch& retries) {
   retries.redelivery_backoff_max_ms = most;
 }
 
-std::int64_t keep_acked_of_new_topic(const metastore::TopicSpec& spec) {
-  const std::int64_t kept = metastore::default_keep_acked(spec);
-  return kept != 0 && spec.retention_ms > kDefaultKeepAckedMs ? kDefaultKeepAckedMs : kept;
+std::int64_t keep_acked_of_new_topic(const metastore::TopicSpec& spec, bool asks_forever,
+                                     const Topic* original) {
+  const std::int64_t kept = metastore::default_keep_acked(spec, original);
+  if (original != nullptr) return asks_forever && kept == kDefaultKeepAckedMs ? 0 : kept;
+  if (asks_forever || spec.local_retention_ms != 0) return 0;
+  const bool outlasts_default = spec.retention_ms == 0 || spec.retention_ms > kDefaultKeepAckedMs;
+  return outlasts_default ? kDefaultKeepAckedMs : kept;
 }
 
 bool starts_archive(const Topic& topic, const metastore::TopicPatch& patch) {
-  return (!topic.tiered() && patch.local_retention_ms.value_or(0) != 0) ||
-         (topic.retention_ms != 0 && patch.retention_ms == 0);
+  return starts_tiering(topic, patch) || (topic.retention_ms != 0 && patch.retention_ms == 0);
 }
 
-void keep_archive(const Topic& topic, metastore::TopicPatch& patch) {
-  if (starts_archive(topic, patch) && !patch.keep_acked && topic.keep_acked == kDefaultKeepAckedMs)
-    patch.keep_acked = 0;
+void keep_archive(const Topic& topic, metastore::TopicPatch& patch, bool resets_retention) {
+  const bool asks = starts_tiering(topic, patch) || (patch.retention_ms == 0 && !resets_retention);
+  if (asks && !patch.keep_acked && topic.keep_acked == kDefaultKeepAckedMs) patch.keep_acked = 0;
 }
 
 std::string setting_json(const TopicSetting& setting, const TopicValue& value) {

@@ -51,13 +51,17 @@ Result<void> resolve_settings(metastore::TopicPatch& patch, const Topic& default
 
 // Gives a new topic the default backoff, unless `retries` names one.
 void add_default_backoff(metastore::RetryPatch& retries);
-// Like metastore::default_keep_acked(), but at most kDefaultKeepAckedMs.
-std::int64_t keep_acked_of_new_topic(const metastore::TopicSpec& spec);
+// Returns the `keep_acked` of a new topic whose request does not name it. A topic that is tiered or
+// `asks_forever` is an archive; one that has that retention by default is not. `original` is the
+// topic of which it is a replica, or null.
+std::int64_t keep_acked_of_new_topic(const metastore::TopicSpec& spec, bool asks_forever,
+                                     const Topic* original);
 inline constexpr std::int64_t kDefaultKeepAckedMs = 3'600'000;
 // Whether the patch starts tiering, or keeps messages forever.
 bool starts_archive(const Topic& topic, const metastore::TopicPatch& patch);
-// A topic that becomes an archive gives up that default, as if it had been created as one.
-void keep_archive(const Topic& topic, metastore::TopicPatch& patch);
+// A topic that is asked to be an archive gives up that default, as if it had been created as one.
+// With `resets_retention`, the patch has the server's default, which nobody has asked for.
+void keep_archive(const Topic& topic, metastore::TopicPatch& patch, bool resets_retention = false);
 
 // Returns the value as JSON, in the form that read_setting() takes.
 std::string setting_json(const TopicSetting& setting, const metastore::TopicValue& value);

@@ -280,8 +280,13 @@ Result<NewTopic> read_create(std::string body) {
   return out;
 }
 
+bool NewTopic::inherits() const {
+  return replica &&
+         (!settings.retention_ms || !settings.local_retention_ms || !settings.keep_acked);
+}
+
 Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options,
-                                            const Entrance& entrance) {
+                                            const Entrance& entrance, const Topic* parent) {
   if (body.name.size() > entrance.name_bytes_max) {
     return bad_input(cat("invalid topic name: it has ", body.name.size(),
                          " bytes, and may have at most ", entrance.name_bytes_max));
@@ -305,6 +310,8 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
   NARAD_TRY(check_ordering(topic.ordering, std::max(spec.partitions, 1U)));
   // A replica child is itself the further copy, so the server's default does not multiply it.
   if (body.replica) topic.replication_factor = 1;
+  const Topic* original = body.replica ? parent : nullptr;
+  if (original != nullptr) topic.retention_ms = original->retention_ms;
   NARAD_TRY(resolve_settings(body.settings, topic, entrance));
   metastore::copy_settings(body.settings, topic);
   if (topic.min_in_sync > topic.replication_factor) {
@@ -312,7 +319,14 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
         cat("min_in_sync must not exceed replication_factor, which is ", topic.replication_factor));
   }
   if (topic.replication_factor == 1) topic.replication_factor = topic.min_in_sync = 0;
+  if (original != nullptr && !body.settings.local_retention_ms) {
+    topic.local_retention_ms = topic.retention_ms == 0
+                                   ? original->local_retention_ms
+                                   : std::min(original->local_retention_ms, topic.retention_ms);
+  }
   metastore::copy_settings(topic, spec);
+  if (!body.settings.keep_acked)
+    spec.keep_acked = keep_acked_of_new_topic(spec, body.settings.retention_ms == 0, original);
   return metastore::ChildSpec{std::move(spec), std::move(link), body.replica};
 }
 
@@ -340,14 +354,13 @@ bool TopicChange::has_settings() const {
 
 Result<TopicChange> parse_change(std::string body, const Options& options) {
   std::int64_t partitions = 0;
-  bool reset_retention = false;
   TopicChange change;
   metastore::TopicPatch& settings = change.settings;
   NARAD_TRY(auto document, json::parse_body(std::move(body), kDepthWithSchemaMax));
   json::Decoder d(document.root());
   d.field("partitions", partitions);
   read_early(d, "retention_ms", "local_retention_ms", settings);
-  d.field("reset_retention", reset_retention);
+  d.field("reset_retention", change.resets_retention);
   read_early(d, "visibility_timeout_ms", "max_acked_ahead_per_partition", settings);
   read_early(d, "replication_factor", "paused", settings);
   d.raw("schema", change.schema).field("schema_base_version", change.schema_base_version);
@@ -355,13 +368,13 @@ Result<TopicChange> parse_change(std::string body, const Options& options) {
   NARAD_TRY(check_setting(topic_setting("replication_factor"), settings, kHttpApi));
   if (change.schema_base_version && !change.schema)
     return bad_input("schema_base_version needs schema");
-  if (reset_retention && settings.retention_ms)
+  if (change.resets_retention && settings.retention_ms)
     return bad_input("give either retention_ms or reset_retention");
 
   if (partitions < 0 || partitions > options.max_partitions) return bad_partitions(options);
   if (partitions > 0) change.growth.partitions = static_cast<std::uint32_t>(partitions);
   NARAD_TRY(resolve_settings(settings, default_topic(options), kHttpApi));
-  if (reset_retention) settings.retention_ms = options.default_retention_ms;
+  if (change.resets_retention) settings.retention_ms = options.default_retention_ms;
   if (!change.has_settings() && !change.growth.partitions && !change.schema) {
     return bad_input(
         "nothing to change: give partitions, retention_ms, local_retention_ms, "

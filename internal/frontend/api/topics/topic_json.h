@@ -48,14 +48,19 @@ struct NewTopic {
   std::optional<std::int64_t> fanout_delay_ms = {};
   std::optional<std::string> from = {};
   bool replica = false;
+
+  // Whether it leaves a setting to its parent.
+  bool inherits() const;
 };
 Result<NewTopic> read_create(std::string body);
 // Validates the request and fills in the defaults. Does not compile the schema. Returns
 // invalid_argument for the first problem, checking in this order: name, parent, fan-out delay,
 // partitions, ordering, the other settings. The result's link names no parent if the request named
-// none. Settings that are off are left out.
+// none. Settings that are off are left out. `parent` is the topic that the request names as such,
+// or null if there is none.
 Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options,
-                                            const Entrance& entrance);
+                                            const Entrance& entrance,
+                                            const Topic* parent = nullptr);
 
 struct Attachment {
   std::string child;
@@ -72,6 +77,7 @@ struct TopicChange {
   std::optional<std::string> schema;
   std::optional<std::int64_t> schema_base_version;
   bool names_keep_acked = false;  // the request does, and not only `settings`
+  bool resets_retention = false;  // `settings` has the server's default
   bool has_settings() const;
 };
 // Parses and validates a change request. Returns invalid_argument if a value is invalid or the

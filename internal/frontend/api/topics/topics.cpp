@@ -35,23 +35,6 @@ Result<void> check_new_topic(const metastore::State& state, const std::string& n
   return state.topics.contains(name) ? ok() : metastore::check_a_member_stays(state);
 }
 
-// The settings that a new replica takes from its parent, because the request has none.
-struct Inherited {
-  bool retention = false;
-  bool local_retention = false;
-  bool keep_acked = false;
-
-  void copy(const Topic& parent, metastore::TopicSpec& spec) const {
-    if (retention) spec.retention_ms = parent.retention_ms;
-    if (local_retention) {
-      spec.local_retention_ms = spec.retention_ms == 0
-                                    ? parent.local_retention_ms
-                                    : std::min(parent.local_retention_ms, spec.retention_ms);
-    }
-    if (keep_acked) spec.keep_acked = metastore::default_keep_acked(spec, &parent);
-  }
-};
-
 // Applies the settings of a change.
 Task<Result<ChangeReport>> change_settings(Context& context, const Call& call,
                                            metastore::TopicRowPtr old,
@@ -174,11 +157,15 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   }
   const bool replica = body.value().replica;
   const bool names_keep_acked = body.value().settings.keep_acked.has_value();
-  const Inherited inherited{replica && !body.value().settings.retention_ms,
-                            replica && !body.value().settings.local_retention_ms,
-                            replica && !names_keep_acked};
+  if (body.value().inherits()) {
+    if (auto current = co_await context.broker.catch_up(); !current) {
+      co_return fail_write(context, call, "create topic", current.error());
+    }
+  }
+  const metastore::TopicRowPtr parent = context.broker.view()->topics.get(body.value().parent);
   add_default_backoff(body.value().settings.retries);
-  auto spec = resolve_create(std::move(body.value()), context.options, kHttpApi);
+  auto spec = resolve_create(std::move(body.value()), context.options, kHttpApi,
+                             parent ? &parent->topic : nullptr);
   if (!spec) co_return fail(context.env.log, "create topic", spec.error());
   metastore::TopicSpec& settings = spec.value().topic;
   settings.check_letter_case = true;
@@ -191,14 +178,6 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   }
   if (const auto allowed = check_new_topic(*context.broker.view(), settings.name); !allowed)
     co_return fail(context.env.log, "create topic", allowed.error());
-  if (inherited.retention || inherited.local_retention || inherited.keep_acked) {
-    if (auto current = co_await context.broker.catch_up(); !current) {
-      co_return fail_write(context, call, "create topic", current.error());
-    }
-    const auto parent = context.broker.view()->topics.get(spec.value().link.parent);
-    if (parent != nullptr) inherited.copy(parent->topic, settings);
-  }
-  if (!replica && !names_keep_acked) settings.keep_acked = keep_acked_of_new_topic(settings);
   if (!spec.value().link.parent.empty()) {
     co_return co_await create_child(context, call, std::move(spec.value()),
                                     names_keep_acked || replica);
@@ -294,7 +273,7 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
     if (denied) co_return std::move(*denied);
   }
   change.names_keep_acked = change.settings.keep_acked.has_value();
-  keep_archive(old->topic, change.settings);
+  keep_archive(old->topic, change.settings, change.resets_retention);
   call.details = describe_patch(old->topic, change.settings);
   if (change.growth.partitions)
     call.details.push_back(

@@ -98,7 +98,6 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
   metastore::TopicSpec spec = std::move(resolved.topic);
   spec.owner = security::name_of(call.caller());
   spec.check_letter_case = true;
-  spec.keep_acked = api::keep_acked_of_new_topic(spec);
   spec.fair = !spec.ordering.ordered;
   raise_delivery_limits(spec);
   if (link.max_deliveries > 0u) spec.retries = std::move(link);

@@ -47,7 +47,7 @@ def test_new_queue_has_the_defaults(sqs):
     assert attributes == dict.fromkeys(COUNTS, "0") | {
         "DelaySeconds": "0",
         "MaximumMessageSize": "1048576",
-        "MessageRetentionPeriod": "604800",
+        "MessageRetentionPeriod": "0",
         "QueueArn": queue.arn,
         "ReceiveMessageWaitTimeSeconds": "0",
         "SqsManagedSseEnabled": "false",

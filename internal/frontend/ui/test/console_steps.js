@@ -14,7 +14,7 @@ const ANN = {username: 'ann', password: 'ann-pässword'};
 function addConsoleSteps(helpers) {
   const {step, binary, browser, MARKUP, WIDE, row, save, fill, confirm, dialogClosed, switchUser} = helpers;
   const {assertNoMarkup, assertNoSidewaysScrolling} = helpers;
-  const cluster = new Cluster(binary, {}, id => `console-${id}`);
+  const cluster = new Cluster(binary, {NARAD_TOPIC_DEFAULT_RETENTION_AGE_MS: String(7 * DAY_MS)}, id => `console-${id}`);
   let ids;
   const api = (method, target, ...rest) => cluster.call(method, `/v1/topics/${target}`, ...rest);
   const peek = async topic => (await api('GET', `${topic}/messages`)).messages;

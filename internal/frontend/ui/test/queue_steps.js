@@ -314,7 +314,7 @@ function addQueueSteps(helpers) {
       await browser.click('dialog[open] button', 'Create topic');
       await browser.shows('dialog [role=alert]', why);
     };
-    await call(node, 'POST', '/v1/topics', {name: 'print-dead'});
+    await call(node, 'POST', '/v1/topics', {name: 'print-dead', retention_ms: 7200000});
     await refused('print-dead exists with another retention_ms');
     await api('DELETE', 'print-dead');
     await fill({partitions: '5000'});

@@ -33,6 +33,7 @@ Config config_of(const Cluster& cluster, int node, int founders) {
     config.cluster.peers.push_back({host, host + ":7943"});
     if (i < founders) config.cluster.initial_members.push_back(host);
   }
+  config.topic.default_retention_age_ms = 604'800'000;
   config.topic.default_replication_factor = founders > 1 ? 3 : 1;
   const objstore::Settings store = cluster.bucket.settings("s3");
   config.tiering.store = store.store;

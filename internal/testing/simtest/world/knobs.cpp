@@ -72,6 +72,7 @@ Knobs draw_knobs(const sim::Sim& sim, bool cluster, bool moves, bool quick, int 
   Rng r = sim.stream("knobs");
   Knobs k;
   k.config.http.addr = ":7942";
+  k.config.topic.default_retention_age_ms = 604'800'000;
   const auto pick = [&](std::initializer_list<std::uint64_t> from) {
     return *(from.begin() + static_cast<std::ptrdiff_t>(r.below(from.size())));
   };

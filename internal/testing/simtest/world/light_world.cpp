@@ -26,6 +26,7 @@ void LightWorld::boot(sim::Machine& machine) {
   config.storage.data_dir = "/data";
   config.cluster.node_id = machine.host();
   config.cluster.secret = "secret";
+  config.topic.default_retention_age_ms = 604'800'000;
   config.cluster.addr = ":7943";
   for (const auto& peer : machines_) {
     if (machines_.size() > 1)
