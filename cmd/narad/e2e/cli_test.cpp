@@ -278,10 +278,10 @@ TEST_F(Cli, SubOfABrokerThatGoesAway_ComesBackWithIt) {
   EXPECT_THAT(sub.err(), EndsWith("narad: http 404: topic not found: t\n"));
 }
 
-TEST_F(Cli, EditToZero_AsksForTheServersDefault) {
+TEST_F(Cli, EditToZero_KeepsForeverAndAsksForTheDefaultVisibility) {
   good({"topic", "add", "t", "--retention", "2h", "--visibility", "1m"});
   std::string edited = good({"topic", "edit", "t", "--retention", "0", "--visibility", "0"});
-  EXPECT_THAT(edited, HasSubstr("\"retention_ms\": 604800000"));
+  EXPECT_THAT(edited, HasSubstr("\"retention_ms\": 0,"));
   EXPECT_THAT(edited, HasSubstr("\"visibility_timeout_ms\": 30000"));
 }
 

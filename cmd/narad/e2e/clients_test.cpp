@@ -79,9 +79,9 @@ TEST_F(Commands, TopicSettings_AreChangedByTheirFlags) {
   const auto retention = [](std::int64_t ms) {
     return HasSubstr(cat("\"retention_ms\": ", ms, ','));
   };
-  EXPECT_THAT(good("narad topic add t --retention 0"), retention(604'800'000));
-  EXPECT_THAT(good("narad topic edit t --retention forever"), retention(0));
-  EXPECT_THAT(good("narad topic edit t --retention 0"), retention(604'800'000));
+  EXPECT_THAT(good("narad topic add t --retention 0"), retention(0));
+  EXPECT_THAT(good("narad topic edit t --retention 7d"), retention(604'800'000));
+  EXPECT_THAT(good("narad topic edit t --retention 0"), retention(0));
   EXPECT_THAT(good("narad topic add dlq --retention forever"), retention(0));
 
   good("narad topic edit t --max-deliveries 4 --dead-letter-topic dlq --redelivery-backoff 2s");

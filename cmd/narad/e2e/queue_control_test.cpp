@@ -174,7 +174,7 @@ TEST_F(ShorterRetention, Script_IsWarnedOnStandardErrorAndNotAsked) {
   EXPECT_THAT(admin_.attempt({"cluster", "import", file_, "--dry-run"}).err,
               HasSubstr("warning: topic jobs: 2 unsettled messages would expire"));
   EXPECT_FALSE(is_lowered());
-  EXPECT_THAT(admin_.attempt({"topic", "edit", "jobs", "--retention", "0"}).err,
+  EXPECT_THAT(admin_.attempt({"topic", "edit", "jobs", "--retention", "7d"}).err,
               HasSubstr("warning: 2 unsettled messages will expire"));
   EXPECT_TRUE(is_lowered());
   EXPECT_THAT(admin_.attempt({"cluster", "import", file_}).err,

@@ -125,9 +125,8 @@ void write_setting_flags(json::Writer& w, const Arguments& args, TopicCommand co
     } else if (is_text(args, setting)) {
       w.member(setting.name, args.text(flag));
     } else if (const std::int64_t number = setting_number(args, setting);
-               number == 0 && flag == "retention" && command == TopicCommand::edit) {
-      w.member("reset_retention", true);  // a 0 would keep messages for ever
-    } else if (number != 0 || !setting.has_default || command != TopicCommand::add) {
+               number != 0 || !setting.has_default || command != TopicCommand::add ||
+               flag == "retention") {
       w.member(setting.name, number);
     }
   }

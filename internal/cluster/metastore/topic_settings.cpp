@@ -24,8 +24,9 @@ constexpr TopicSetting kTopicSettings[] = {
      .has_default = true,
      .min = kRetentionMillisMin,
      .flag = {"retention", "DURATION|forever",
-              "how long to keep messages, such as 12h or 7d (0 = the server's default)",
-              "must be at least 1h, or forever, or 0 for the server's default"}},
+              "delete each message at this age, such as 12h or 7d, even if it is unsettled (0 = "
+              "forever, which also keeps acked messages unless --keep-acked is given)",
+              "must be at least 1h, or forever, which 0 also means"}},
     {.name = "local_retention_ms",
      .field = NARAD_FIELD(t.local_retention_ms),
      .kind = SettingKind::duration,

@@ -109,7 +109,9 @@ Result<void> add_to_patch(metastore::TopicPatch& patch, const std::string& name,
     return ok();
   }
   if (name == "MessageRetentionPeriod") {
-    NARAD_TRY(const std::int64_t s, attribute_number(name, value, kRetentionSeconds));
+    // A queue that keeps its messages forever shows the period 0, which a client may give back.
+    const Range range = value == "0" ? Range{0, 0} : kRetentionSeconds;
+    NARAD_TRY(const std::int64_t s, attribute_number(name, value, range));
     patch.retention_ms = s * 1000;
     return ok();
   }

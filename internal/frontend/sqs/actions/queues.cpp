@@ -90,6 +90,8 @@ Result<metastore::TopicSpec> spec_of_queue(const Call& call, std::string_view na
   const api::Options& options = call.context.options;
   // check_dead_letter_queue() checks the link, with the errors of SQS.
   metastore::RetryPatch link = std::exchange(patch.retries, {});
+  // An SQS client cannot replay, so it has no use for an archive.
+  if (patch.retention_ms == 0) patch.keep_acked = api::kDefaultKeepAckedMs;
   if (blank.ordering.ordered)
     patch.ordering = {.topic_scope = patch.ordering.topic_scope.value_or(true), .ordered = true};
   NARAD_TRY(metastore::ChildSpec resolved,
@@ -266,6 +268,8 @@ Task<Reply> set_queue_attributes(Call& call) {
   if (topic.keep_acked == api::kDefaultKeepAckedMs && patch.retention_ms > 0 &&
       patch.retention_ms < topic.keep_acked)
     patch.keep_acked = kKeepAckedAsRetention;
+  if (topic.keep_acked == kKeepAckedAsRetention && patch.retention_ms == 0)
+    patch.keep_acked = api::kDefaultKeepAckedMs;
   co_return co_await change_queue(call, std::move(patch));
 }
 

@@ -56,6 +56,14 @@ def test_native_topic_is_a_queue_whose_schema_applies(node, sqs):
         sqs.send_message(QueueUrl=url, MessageBody="{}")
 
 
+def test_queue_without_a_period_keeps_its_messages_and_frees_finished_work(node, sqs):
+    changed = Queue(sqs, MessageRetentionPeriod="60")
+    changed.set_queue_attributes(Attributes={"MessageRetentionPeriod": "0"})
+    for queue in Queue(sqs), Queue(sqs, MessageRetentionPeriod="0"), changed:
+        topic = node.call("GET", f"/v1/topics/{queue.name}")
+        assert (topic["retention_ms"], topic["keep_acked_ms"]) == (0, 3_600_000)
+
+
 def test_doctor_accepts_a_policy_that_only_allows(node, sqs):
     Queue(sqs, Policy='{"Statement":[{"Effect":"Allow"}]}', SqsManagedSseEnabled="false")
     findings = node.call("GET", "/v1/cluster/findings")["findings"]
