@@ -15,6 +15,7 @@ constexpr const char* kLostQuorum = R"sh(
 mkdir -p /tmp/narad-tour
 export NARAD_CLUSTER_PEERS=n1@127.0.0.1:7951,n2@127.0.0.1:7952,n3@127.0.0.1:7953,n4@127.0.0.1:7954
 export NARAD_SECURITY_ALLOW_INSECURE_CLUSTER=true NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT=true
+export NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR=1
 export NARAD_CLUSTER_SECRET=$RANDOM$RANDOM-a-secret-for-this-test-alone NARAD_ADDR=http://127.0.0.1:7961
 pause() { sleep 0.1; ((SECONDS < 100)) || exit 1; }
 launch() {

@@ -224,6 +224,7 @@ class Cluster(ExitStack):
                 "NARAD_CLUSTER_SECRET": "the secret of the test cluster, long enough",
                 "NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT": "true",
             }
+            node.settings.setdefault("NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR", "1")
 
     def reserve_address(self) -> str:
         """Returns a free address on loopback.

@@ -68,6 +68,7 @@ class Cluster {
         NARAD_NODE_ID: id,
         NARAD_CLUSTER_ADDR: this.peers.get(id),
         NARAD_CLUSTER_PEERS: peers,
+        NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR: '1',
         NARAD_ACCESS_KEY_SECRET: 'the master secret of the test cluster',
         NARAD_CLUSTER_SECRET: 'the secret of the test cluster, long enough',
         NARAD_SECURITY_ALLOW_PLAINTEXT_RAFT: 'true',
