@@ -110,8 +110,14 @@ std::string queue_settings(const Arguments& args) {
   return w.end_object().take();
 }
 
-// Returns the copies that a topic gets if no flag names them, or 0 if the server does not say.
+// Returns the copies of a dead-letter topic if no flag names them, or 0 if the server does not say.
+// They are those that its queue gets, unless that is a replica.
 Task<Result<std::uint64_t>> default_copies(Session& s) {
+  if (!s.args.text("parent").empty() && !s.args.flag("replica")) {
+    // If the parent cannot be read, the creation of the queue says why.
+    const auto parent = co_await s.client.topic(s.args.text("parent"));
+    if (parent) co_return std::max<std::uint64_t>(parent.value().replication_factor, 1);
+  }
   NARAD_CO_TRY(auto answer, co_await s.client.call(client::kOk, http::Method::get, "/v1/whoami"));
   NARAD_CO_TRY(const auto node, json::Document::parse(std::move(answer.body), json::kBodyDepthMax));
   const std::optional<json::Value> copies = node.root().find("default_replication_factor");

@@ -91,6 +91,17 @@ TEST(ReplicatedTopic, ServersDefault_AppliesToChildrenButNotToReplicaChildren) {
               Not(HasSubstr("in_sync")));
 }
 
+TEST(ReplicatedTopic, Child_TakesItsParentsCopiesUnlessItNamesOthers) {
+  ThreeMembers f(1);
+  ASSERT_THAT(f.create("orders", R"(,"replication_factor":3,"min_in_sync":3)"), responds(201, ""));
+  EXPECT_THAT(f.create("same", R"(,"parent":"orders")"),
+              responds(201, R"("replication_factor":3,"min_in_sync":3)"));
+  EXPECT_THAT(f.create("zero", R"(,"parent":"orders","replication_factor":0)"),
+              responds(201, R"("replication_factor":3,"min_in_sync":3)"));
+  EXPECT_THAT(f.create("fewer", R"(,"parent":"orders","replication_factor":2)"),
+              responds(201, R"("replication_factor":2,"min_in_sync":2)"));
+}
+
 TEST(ReplicatedTopic, BadNumbers_AreRefusedWithTheirLimits) {
   ThreeMembers f;
   for (const char* fields : {R"(,"replication_factor":8)", R"(,"replication_factor":-1)",

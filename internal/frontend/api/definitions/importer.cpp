@@ -159,9 +159,9 @@ Task<Result<void>> Importer::run(const Definitions& wanted, std::optional<Deadli
   // A child is attached last, because it may need the parent's new retention, or the end of a
   // dead-letter link.
   for (const auto step :
-       {&Importer::create_plain, &Importer::match_schemas, &Importer::match_settings,
-        &Importer::create_replica, &Importer::match_dead_letters, &Importer::match_parent,
-        &Importer::write_notes}) {
+       {&Importer::create_unless_it_inherits, &Importer::create_plain, &Importer::match_schemas,
+        &Importer::match_settings, &Importer::create_replica, &Importer::match_dead_letters,
+        &Importer::match_parent, &Importer::write_notes}) {
     for (const TopicDefinition* topic : topics) {
       if (++entries % kEntriesPerTurn == 0) co_await yield(context_.env);
       // The notes are written by the request that completes the import, so each appears once.
@@ -295,6 +295,13 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
   return spec;
 }
 
+// A child that takes settings from its parent waits until that exists.
+Task<Result<void>> Importer::create_unless_it_inherits(const TopicDefinition& wanted) {
+  const NewTopic body{.name = wanted.name, .settings = wanted.settings, .parent = wanted.parent};
+  if (body.inherits()) co_return ok();
+  co_return co_await create_plain(wanted);
+}
+
 Task<Result<void>> Importer::create_plain(const TopicDefinition& wanted) {
   if (wanted.replica || view()->topics.contains(wanted.name)) co_return ok();
   NARAD_CO_TRY(metastore::TopicSpec spec, spec_of(wanted));
@@ -344,28 +351,15 @@ Task<Result<void>> Importer::match_schemas(const TopicDefinition& wanted) {
 
 Task<Result<void>> Importer::alter(std::string name, metastore::TopicPatch patch,
                                    std::string description) {
-  auto change = rehearsal_ ? metastore::alter_topic(*rehearsal_, name, std::move(patch))
-                           : context_.broker.alter_topic(name, std::move(patch));
-  NARAD_CO_TRY(co_await std::move(change));
+  if (rehearsal_ != nullptr) {
+    NARAD_CO_TRY(co_await metastore::alter_topic(*rehearsal_, name, std::move(patch)));
+  } else {
+    NARAD_CO_TRY(const ChangeReport done, co_await guard_.alter_topic(name, std::move(patch)));
+    for (const std::string& warning : done.warnings)
+      report_.warnings.push_back(cat("topic ", name, ": ", warning));
+  }
   report_.changes.push_back(cat("change topic ", name, ": ", description));
   co_return ok();
-}
-
-Task<void> Importer::warn_of_retention(metastore::TopicRowPtr row,
-                                       std::optional<std::int64_t> retention_ms) {
-  const std::string& name = row->topic.name;
-  report_.notes.push_back(
-      cat("the retention of topic ", name, " is shorter, so older messages expire"));
-  if (!counts_expiring_) co_return;
-  if (count_until_ && count_until_->passed(context_.env)) {
-    report_.warnings.push_back(
-        cat("topic ", name, ": unsettled messages may expire; the time to count them has run out"));
-    co_return;
-  }
-  const ChangeReport found =
-      co_await report_retention(context_, row, retention_ms, rehearsal_ != nullptr);
-  for (const std::string& warning : found.warnings)
-    report_.warnings.push_back(cat("topic ", name, ": ", warning));
 }
 
 Task<Result<void>> Importer::match_settings(const TopicDefinition& wanted) {
@@ -390,8 +384,10 @@ Task<Result<void>> Importer::match_settings(const TopicDefinition& wanted) {
       patch.retries.redelivery_backoff_percent = given.redelivery_backoff_percent;
       patch.retries.redelivery_backoff_max_ms = given.redelivery_backoff_max_ms;
     }
-    if (shortens_retention(t, patch.retention_ms))
-      co_await warn_of_retention(row, patch.retention_ms);
+    if (shortens_retention(t, patch.retention_ms)) {
+      report_.notes.push_back(
+          cat("the retention of topic ", t.name, " is shorter, so older messages expire"));
+    }
     NARAD_CO_TRY(co_await alter(t.name, std::move(patch), std::move(changes)));
   }
   // A replica grows with its parent.

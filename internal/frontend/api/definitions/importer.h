@@ -6,6 +6,7 @@
 
 #include "internal/frontend/api/definitions/definitions.h"
 #include "internal/frontend/api/routes.h"
+#include "internal/frontend/api/topics/loss_guard.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::api {
@@ -13,7 +14,7 @@ namespace narad::api {
 struct ImportReport {
   std::vector<std::string> changes = {};
   std::vector<std::string> notes = {};     // what the operator still has to do, or should know
-  std::vector<std::string> warnings = {};  // of unsettled messages that expire, or may
+  std::vector<std::string> warnings = {};  // of unsettled messages that are given up, or may be
   bool complete = true;                    // false if the time ran out
 };
 
@@ -26,18 +27,13 @@ class Importer {
  public:
   // Changes `rehearsal` instead of the cluster, unless it is null. The arguments outlive the
   // object.
-  Importer(Context& context, security::Caller caller, metastore::Proposer* rehearsal)
-      : context_(context), caller_(std::move(caller)), rehearsal_(rehearsal) {}
+  Importer(Context& context, security::Caller caller, LossGuard& guard,
+           metastore::Proposer* rehearsal)
+      : context_(context), caller_(std::move(caller)), guard_(guard), rehearsal_(rehearsal) {}
 
   // Stops at the first error, which names the entry's line, and begins no entry after `deadline`.
   // The order of the topics in `wanted` makes no difference.
   Task<Result<void>> run(const Definitions& wanted, std::optional<Deadline> deadline);
-  // Makes run() count the messages that each shorter retention deletes. Once `until` has passed, it
-  // only warns that it has not counted them.
-  void count_expiring(std::optional<Deadline> until) {
-    counts_expiring_ = true;
-    count_until_ = until;
-  }
   // Makes run() fail at a topic that exists and is not paused.
   void change_only_paused(bool only) { changes_only_paused_ = only; }
   const ImportReport& report() const { return report_; }
@@ -53,6 +49,7 @@ class Importer {
   Task<Result<void>> change_user(metastore::Command command, std::string description);
 
   // The steps for a topic. Each is done for all topics before the next begins.
+  Task<Result<void>> create_unless_it_inherits(const TopicDefinition& wanted);
   Task<Result<void>> create_plain(const TopicDefinition& wanted);
   Task<Result<void>> match_schemas(const TopicDefinition& wanted);
   Task<Result<void>> match_settings(const TopicDefinition& wanted);
@@ -61,18 +58,15 @@ class Importer {
   Task<Result<void>> match_parent(const TopicDefinition& wanted);
   Task<Result<void>> write_notes(const TopicDefinition& wanted);
 
-  Task<void> warn_of_retention(metastore::TopicRowPtr row,
-                               std::optional<std::int64_t> retention_ms);
   Result<metastore::TopicPatch> patch_of(const TopicDefinition& wanted) const;
   Result<metastore::TopicSpec> spec_of(const TopicDefinition& wanted) const;
   Task<Result<void>> alter(std::string name, metastore::TopicPatch patch, std::string description);
 
   Context& context_;
   const security::Caller caller_;
+  LossGuard& guard_;
   metastore::Proposer* const rehearsal_;
-  bool counts_expiring_ = false;
   bool changes_only_paused_ = false;
-  std::optional<Deadline> count_until_;
   std::set<std::string> spelled_twice_;  // see names_spelled_twice()
   ImportReport report_;
 };

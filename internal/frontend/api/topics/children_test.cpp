@@ -153,13 +153,14 @@ TEST(Children, ResetOfAPartitionWithAReplica_NamesTheReplicaUnlessItsDiskIsLost)
   EXPECT_THAT(f.post(target).body, Not(HasSubstr("replicas")));
 }
 
-TEST(Children, DefaultRetention_IsTheParentsOnlyForAReplica) {
+TEST(Children, DefaultRetention_IsTheParents) {
   Children f;
   ASSERT_EQ(f.patch("/v1/topics/orders", R"({"retention_ms":-1})").status, 200);
   const std::pair<std::string_view, std::string_view> cases[] = {
       {R"("replica":true)", "0"},
       {R"("replica":true,"retention_ms":3600000)", "3600000"},
-      {R"("replica":false)", "604800000"}};
+      {R"("replica":false)", "0"},
+      {R"("retention_ms":3600000)", "3600000"}};
   for (const auto& [fields, retention] : cases) {
     EXPECT_THAT(f.create(cat(R"("parent":"orders",)", fields)),
                 HasSubstr(cat(R"("retention_ms":)", retention, ",")));

@@ -90,6 +90,23 @@ TEST(JobDefaults, ImportMakesAnArchiveButNamesTheHour_ANoteSaysSo) {
   EXPECT_FALSE(has_note());
 }
 
+TEST(JobDefaults, ChildOfAnArchive_KeepsItsJobsAndFreesItsFinishedWork) {
+  DefaultsFixture f;
+  (void)f.created("archive", R"(,"retention_ms":-1)");
+  const Topic child = f.created("child", R"(,"parent":"archive")");
+  EXPECT_EQ(child.retention_ms, 0);
+  EXPECT_EQ(child.keep_acked, 3'600'000);
+}
+
+TEST(JobDefaults, ImportedChildBeforeItsParent_TakesItsRetention) {
+  DefaultsFixture f;
+  const auto response =
+      f.post("/v1/cluster/import",
+             R"({"topics":[{"name":"a","parent":"b"},{"name":"b","retention_ms":0}]})");
+  ASSERT_EQ(response.status, 200) << response.body;
+  EXPECT_EQ(f.broker.view()->topics.get("a")->topic.retention_ms, 0);
+}
+
 TEST(JobDefaults, AckThatMayHaveMeantAFailure_IsRefused) {
   DefaultsFixture f;
   f.topic("t");

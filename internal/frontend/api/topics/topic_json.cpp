@@ -281,8 +281,9 @@ Result<NewTopic> read_create(std::string body) {
 }
 
 bool NewTopic::inherits() const {
-  return replica &&
-         (!settings.retention_ms || !settings.local_retention_ms || !settings.keep_acked);
+  if (parent.empty()) return false;
+  return !settings.retention_ms || (replica ? !settings.local_retention_ms || !settings.keep_acked
+                                            : settings.replication_factor.value_or(0) == 0);
 }
 
 Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& options,
@@ -308,10 +309,14 @@ Result<metastore::ChildSpec> resolve_create(NewTopic body, const Options& option
   // For a child, 0 stands for the parent's count.
   if (spec.partitions == 0 && link.parent.empty()) spec.partitions = options.default_partitions;
   NARAD_TRY(check_ordering(topic.ordering, std::max(spec.partitions, 1U)));
-  // A replica child is itself the further copy, so the server's default does not multiply it.
-  if (body.replica) topic.replication_factor = 1;
+  if (parent != nullptr) topic.retention_ms = parent->retention_ms;
+  if (body.replica) {
+    topic.replication_factor = 1;  // it is itself the further copy
+  } else if (parent != nullptr && body.settings.replication_factor.value_or(0) == 0) {
+    topic.replication_factor = std::max(parent->replication_factor, 1U);
+    topic.min_in_sync = parent->min_in_sync;
+  }
   const Topic* original = body.replica ? parent : nullptr;
-  if (original != nullptr) topic.retention_ms = original->retention_ms;
   NARAD_TRY(resolve_settings(body.settings, topic, entrance));
   metastore::copy_settings(body.settings, topic);
   if (topic.min_in_sync > topic.replication_factor) {

@@ -87,7 +87,9 @@ Task<void> Outage::create_topics(const JobQueue& queue) {
   co_await create(queue.jobs, settings);
   if (has_retired_ && &queue == &queues_.front()) co_await create(kRetired, settings);
   if (!has_child_) co_return;
-  Members link{{"parent", json::quote(queue.jobs)}};
+  Members link{{"parent", json::quote(queue.jobs)},
+               {"retention_ms", "604800000"},
+               {"replication_factor", cluster_.joined().size() > 1 ? "3" : "1"}};
   if (random_.below(4) != 0) link["fanout_delay_ms"] = cat(kChildDelay / 1ms);
   co_await create(queue.child, std::move(link));
 }
@@ -178,7 +180,7 @@ Task<void> Outage::fill_disks() {
   for (const Time until = cluster_.sim.now() + 10s; cluster_.sim.now() < until;) {
     for (const JobQueue& queue : queues_) (void)co_await work(queue.jobs, "reject");
   }
-  if (has_retired_) (void)co_await client_.insist({"DELETE", path(kRetired)});
+  if (has_retired_) (void)co_await client_.insist({"DELETE", path(kRetired) + "?accept_loss=1"});
 }
 
 // The WAL refuses messages earlier than a partition does, unless it is on another volume.

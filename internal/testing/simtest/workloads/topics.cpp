@@ -87,6 +87,11 @@ Task<Queue*> Family::create(std::string name, Members fixed) {
     if (attempt > 20) co_await client_.give_up(cat(name, " cannot be created: ", reply.text));
     Members settings = fixed;
     settings.merge(draw_settings(name, 80 - 4 * attempt));
+    if (fixed.contains("parent") && !fixed.contains("replica")) {
+      // Unless they are drawn, a child has the values of the nodes, as its parent may not.
+      settings.try_emplace("retention_ms", "604800000");
+      settings.try_emplace("replication_factor", cluster_.joined().size() > 1 ? "3" : "1");
+    }
     reply = co_await client_.insist({"POST", "/v1/topics", to_json(settings)});
     may_exist |= reply.unsure;  // and the node that is asked may not know that yet
     if (reply.status != 201 && may_exist)
@@ -116,7 +121,8 @@ Task<void> Family::await_topic(Queue& queue) {
 }
 
 Task<void> Family::change(Queue& queue, Members patch) {
-  const Reply reply = co_await client_.insist({"PATCH", path(queue), to_json(patch)});
+  const Reply reply =
+      co_await client_.insist({"PATCH", path(queue) + "?accept_loss=1", to_json(patch)});
   if (reply.status == 200) reported_[&queue] = reply.body;
   if (reply.status != 200 && reply.unsure) {
     co_await client_.wait(1s);
@@ -137,7 +143,7 @@ Task<void> Family::create_topics() {
 // No old message may appear in the new topics.
 Task<void> Family::recreate(Queue&) {
   for (auto queue = queues_.rbegin(); queue != queues_.rend(); ++queue) {
-    const Reply reply = co_await client_.insist({"DELETE", path(*queue)});
+    const Reply reply = co_await client_.insist({"DELETE", path(*queue) + "?accept_loss=1"});
     if (reply.status != 204 && !reply.unsure)
       queue->fail(kTrueResponse, "a deletion gets " + reply.text);
   }
@@ -173,9 +179,10 @@ Task<void> Family::relink(Queue&) {
   const bool attaches = top().child() == nullptr;
   const Members link{{"child", json::quote(child_->name())},
                      {"delay_ms", has("delay_child") ? "2000" : "0"}};
-  const Request request = attaches
-                              ? Request{"POST", path(top()) + "/children", to_json(link)}
-                              : Request{"DELETE", cat(path(top()), "/children/", child_->name())};
+  const Request request =
+      attaches
+          ? Request{"POST", path(top()) + "/children", to_json(link)}
+          : Request{"DELETE", cat(path(top()), "/children/", child_->name(), "?accept_loss=1")};
   const Reply reply = co_await client_.insist(request);
   // The same retention has also refused any earlier attempt whose outcome is unknown.
   const bool is_too_short = reply.text.find("is too short for") != std::string::npos;
