@@ -72,6 +72,8 @@ groups:
           description: >-
             Run `narad topic info TOPIC`. If in_flight is 0, start the consumers. If the backlog grows, add consumers.
             If one committed_offset does not move, a message keeps failing: set a dead-letter topic.
+            If the topic is meant to have no consumers, give it a retention, or --fanout-only if it is a parent.
+            Otherwise it grows until the disks are full.
           # See: [Retries](retries.md)
           runbook_url: file:///usr/share/doc/narad/docs/alerts.md#naradconsumersbehind
       - alert: NaradNoConsumers

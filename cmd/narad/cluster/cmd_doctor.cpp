@@ -68,6 +68,7 @@ CommandSpec doctor_command() {
           "- missing_replicas: replicas are down or out of sync. It is critical if only one "
           "replica is left. The finding also names a move throttle that slows the repair.\n"
           "- one_copy: a topic is not replicated.\n"
+          "- topic_expires: a topic has a retention, which also deletes unsettled messages.\n"
           "- shared_zone: replicas of a partition are in the same zone.\n"
           "- even_voters: the number of voters is even.\n"
           "- disk_fault: a disk does not work, or files are missing.\n"

@@ -299,6 +299,30 @@ void check_topics(const Facts& facts, Collector& out) {
   }
 }
 
+void check_retention(const QueueFacts& q, Collector& out) {
+  const auto duration = [](std::int64_t ms) {
+    return format_duration(std::chrono::milliseconds(ms));
+  };
+  // The originals of a replica's messages are in its parent, and only a retention limits its size.
+  if (q.retention_ms != 0 && !q.is_replica && !q.topic.empty()) {
+    out.add({warning, "topic_expires",
+             "Topics have a retention, which also deletes unsettled messages.",
+             "Run the command of each topic that must keep them. If every such retention is "
+             "intended, give narad cluster doctor --ignore topic_expires."},
+            cat(q.topic, ": after ", duration(q.retention_ms), "; narad topic edit ", q.topic,
+                " --retention forever",
+                q.finished_kept_ms ? " --keep-acked " + duration(*q.finished_kept_ms) : ""));
+  }
+  if (!q.unattended || q.retention_ms != 0) return;
+  out.add({warning, "no_consumers",
+           "Topics keep their messages forever, and no consumer has polled them for five minutes, "
+           "so they grow until the disks are full.",
+           "Start the consumers. If a topic is meant to have none, run its command, which lets "
+           "messages go that nobody has consumed."},
+          cat(q.topic, ": ", format_bytes(q.unsettled_bytes), "; narad topic edit ", q.topic,
+              q.is_parent ? " --fanout-only" : " --retention DURATION"));
+}
+
 void check_queue(const QueueFacts& q, Collector& out) {
   const std::string expiry = format_rfc3339(UnixMillis(q.expires_s * 1000));
   if (q.overdue) {
@@ -317,7 +341,7 @@ void check_queue(const QueueFacts& q, Collector& out) {
              "Run narad topic resume TOPIC once they may. Retention goes on meanwhile."},
             q.topic);
   }
-  if (q.unattended) {
+  if (q.unattended && q.retention_ms != 0) {
     out.add({warning, "no_consumers",
              "Messages are ready, but no consumer has polled their topic for five minutes.",
              "Start the consumers. narad topic consumers TOPIC lists those that poll."},
@@ -408,7 +432,10 @@ std::vector<Finding> diagnose(const Facts& facts) {
   for (const DiskFacts& disk : facts.disks) check_disk(disk, out);
   check_space(facts, out);
   check_topics(facts, out);
-  for (const QueueFacts& queue : facts.queues) check_queue(queue, out);
+  for (const QueueFacts& queue : facts.queues) {
+    check_retention(queue, out);
+    check_queue(queue, out);
+  }
   std::vector<Finding> all = std::move(out).take();
   sort_worst_first(all);
   return all;

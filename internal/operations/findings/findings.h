@@ -64,6 +64,11 @@ struct QueueFacts {
   HeldSpace held = {};  // in the partition `held_in`, whose owner is `held_on`
   PartitionId held_in{0};
   std::string held_on = {};
+  std::int64_t retention_ms = 0;  // 0: forever
+  // How long its finished work stays now, unless the retention does not affect that.
+  std::optional<std::int64_t> finished_kept_ms = {};
+  bool is_replica = false, is_parent = false;
+  std::uint64_t unsettled_bytes = 0;
 };
 
 // The limits on copying that are in the metadata, in bytes per second.
@@ -115,6 +120,7 @@ inline constexpr std::string_view kChecks[] = {"data_lost",
                                                "store_class",
                                                "store_read_only",
                                                "one_copy",
+                                               "topic_expires",
                                                "shared_zone",
                                                "even_voters",
                                                "clock_skew",

@@ -171,8 +171,40 @@ TEST(Doctor, TopicsAtRisk_AreNamed) {
       diagnosis(facts),
       ElementsAre(HasSubstr("! overdue_messages [d: kept until 1970-01-01T00:01:00"),
                   HasSubstr("expiring_messages [c: from 1970"), "ack_limit [b: 2 partitions]",
-                  "topic_paused [g]", "no_consumers [h]", "dead_letter_link [e]", "child_link [f]",
-                  "queue_not_protected [i: Policy]"));
+                  "topic_paused [g]", HasSubstr("no_consumers [h: "), "dead_letter_link [e]",
+                  "child_link [f]", "queue_not_protected [i: Policy]"));
+}
+
+TEST(Doctor, TopicsWithARetention_AreListedWithACommandThatKeepsTheirReplay) {
+  Facts facts = healthy_facts();
+  facts.queues = {{.topic = "a", .retention_ms = 7'200'000, .finished_kept_ms = 3'600'000},
+                  {.topic = "b", .unattended = true, .retention_ms = 7'200'000},
+                  {.topic = "copy", .retention_ms = 7'200'000, .is_replica = true},
+                  {.topic = "forever"}};
+  EXPECT_THAT(
+      diagnosis(facts),
+      ElementsAre("topic_expires [a: after 2h0m0s; narad topic edit a --retention forever "
+                  "--keep-acked 1h0m0s; b: after 2h0m0s; narad topic edit b --retention forever]",
+                  "no_consumers [b]"));
+}
+
+TEST(Doctor, TopicsThatOnlyGrow_AreListedWithTheCommandForTheirRole) {
+  Facts facts = healthy_facts();
+  facts.queues = {{.topic = "a", .unattended = true, .unsettled_bytes = 5},
+                  {.topic = "b", .unattended = true, .is_parent = true, .unsettled_bytes = 7}};
+  EXPECT_THAT(diagnosis(facts),
+              ElementsAre("no_consumers [a: 5 B; narad topic edit a --retention DURATION; b: 7 B; "
+                          "narad topic edit b --fanout-only]"));
+}
+
+TEST(Doctor, FillingDisk_NamesItsLargestBacklog) {
+  Facts facts = healthy_facts();
+  facts.disks[0] = {"n1", "/d", "", 100, 15, "d"};
+  facts.queues = {{.topic = "small", .on_disks = {{"n1", "d"}}, .unsettled_bytes = 10},
+                  {.topic = "large", .on_disks = {{"n1", "d"}}, .unsettled_bytes = 60},
+                  {.topic = "elsewhere", .on_disks = {{"n2", "d"}}, .unsettled_bytes = 70}};
+  EXPECT_THAT(diagnosis(facts),
+              ElementsAre(HasSubstr("largest backlog is that of large, with 60 B")));
 }
 
 TEST(Doctor, TroubleOfAFullDisk_AsksForSpaceAndNotForARepair) {

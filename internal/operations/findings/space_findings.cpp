@@ -41,6 +41,17 @@ double used_share(const DiskFacts& d, std::uint64_t available) {
   return 1 - static_cast<double>(available) / static_cast<double>(d.total_bytes);
 }
 
+// Returns a clause that names the disk's topic with the most unsettled bytes, or "" if that has
+// few.
+std::string largest_backlog(const DiskLoad& load) {
+  if (load.topics.empty()) return "";
+  const auto unsettled = [](const auto& topic) { return topic.first->unsettled_bytes; };
+  const QueueFacts& largest = *std::ranges::max(load.topics, {}, unsettled).first;
+  if (largest.topic.empty() || largest.unsettled_bytes <= load.noticeable_bytes()) return "";
+  return cat("; its largest backlog is that of ", largest.topic, ", with ",
+             format_bytes(largest.unsettled_bytes), " in the cluster");
+}
+
 // Returns whether the disk is nearly full.
 bool check_filling(const DiskLoad& load, Collector& out) {
   const DiskFacts& d = *load.disk;
@@ -60,6 +71,7 @@ bool check_filling(const DiskLoad& load, Collector& out) {
                          format_bytes(d.total_bytes), " free");
   if (load.sum.finished_bytes > 0)
     text += cat(", and ", format_bytes(load.sum.finished_bytes), " is finished work");
+  text += largest_backlog(load);
   // Freeing has not helped a disk that refuses messages.
   const bool relieved = !full && DiskRoom{d.total_bytes, d.available_bytes}.admits(0);
   if (relieved) used = used_share(d, d.available_bytes + load.sum.freeable_bytes);

@@ -17,6 +17,7 @@ UNFREED_BYTES_MAX = 900 << 10  # the 512 KiB that the manual allows a replica to
 # The doctor's checks that the drawn settings, the load or the operator can trigger.
 EXPECTED_DOCTOR_CHECKS = (
     "one_copy",
+    "topic_expires",
     "topic_full",
     "new_dead_letters",
     "slow_node",

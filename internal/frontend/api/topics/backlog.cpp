@@ -58,10 +58,13 @@ std::set<Incarnation> dead_letter_topics(const metastore::State& state) {
   return found;
 }
 
+// A parent or a replica needs no consumers if something else ends its messages.
 bool is_unattended(const Topic& topic, const messages::TopicBacklog& backlog) {
+  const bool is_copied = !topic.children.empty() || topic.replica;
+  if (is_copied && (topic.retention_ms != 0 || topic.fanout_only)) return false;
   return backlog.ready() > 0 && backlog.consumers == 0u && backlog.in_flight == 0 &&
-         backlog.partitions_unavailable == 0 && !topic.paused && topic.children.empty() &&
-         !topic.replica && std::chrono::milliseconds(backlog.ready_age_ms) > kConsumerMemory;
+         backlog.partitions_unavailable == 0 && !topic.paused &&
+         std::chrono::milliseconds(backlog.ready_age_ms) > kConsumerMemory;
 }
 
 // Writes the members that are present only if the topic needs attention.
@@ -139,6 +142,13 @@ Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context) {
       facts.ineffective_attributes = ineffective_attributes_of(context.options, topic);
       facts.unattended = summary.has_all_consumers && is_unattended(topic, backlog) &&
                          !dead_letters.contains(topic.incarnation);
+      facts.retention_ms = topic.retention_ms;
+      if (topic.keep_acked != kKeepAckedForever)
+        facts.finished_kept_ms = topic.freed_after_ms().value_or(topic.retention_ms);
+      facts.is_replica = topic.replica;
+      facts.is_parent = !topic.children.empty();
+      facts.unsettled_bytes =
+          backlog.size_bytes - std::min(backlog.size_bytes, backlog.finished_bytes);
       facts.held = backlog.held;
       facts.held_in = backlog.held_in;
       if (backlog.held.by != HeldSpace::By::nothing)

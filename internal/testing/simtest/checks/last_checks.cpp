@@ -17,7 +17,8 @@ namespace {
 
 constexpr std::uint64_t kIdleBytesMax = 512U << 10U;
 // The doctor reports these for the topics that the clients have chosen.
-constexpr std::string_view kFindingsOfTopics[] = {"one_copy", "topic_full", "new_dead_letters",
+constexpr std::string_view kFindingsOfTopics[] = {"one_copy",     "topic_expires",
+                                                  "topic_full",   "new_dead_letters",
                                                   "topic_paused", "messages_expired"};
 // And these for some minutes after a stop or a fault.
 constexpr std::string_view kFindingsOfFaults[] = {"slow_node",       "server_errors",
