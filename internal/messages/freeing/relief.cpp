@@ -64,6 +64,15 @@ std::string why_held(const HeldSpace& held, const TopicPartition& id, std::strin
   return ", and `narad cluster doctor` says what holds them";
 }
 
+// Likewise. `largest` is the topic whose unsettled messages take `bytes`.
+std::string why_backlog(std::string_view largest, std::uint64_t bytes, std::string_view topic) {
+  return cat("; unsettled messages of ",
+             largest == topic ? cat("topic ", topic)
+                              : "another topic, which `narad cluster doctor` names,",
+             " take ", format_bytes(bytes),
+             " of it: consume or purge those, or give that topic a retention");
+}
+
 Task<http::Response> serve_free(std::function<Task<void>(wire::FreeCall)> serve,
                                 http::Request request) {
   auto call = wire::decode_free_call(request.body);
@@ -333,10 +342,15 @@ Task<void> Relief::serve(wire::FreeCall call, std::string caller) {
 
 Relief::Finished Relief::finished_on(std::uint64_t volume) const {
   Finished finished;
-  std::map<std::string_view, std::uint64_t> kept;
+  std::map<std::string_view, std::uint64_t> kept, unsettled;
   std::uint64_t most = 0;
   for (const auto& [id, replica] : replicas_) {
     if (replica.volume != volume) continue;
+    unsettled[id.topic] += replica.bytes - std::min(replica.bytes, replica.finished_bytes);
+    if (unsettled[id.topic] > finished.backlog) {
+      finished.backlog = unsettled[id.topic];
+      finished.backlog_in = id.topic;
+    }
     if (replica.frees && replica.held.bytes > finished.obstacle.bytes) {
       finished.obstacle = replica.held;
       finished.held_in = id;
@@ -364,11 +378,17 @@ Task<Result<void>> Relief::make_room(std::string topic, Error refusal) {
   }
   if (has_freed()) co_return ok();
   const std::uint64_t finished = finished_.kept + finished_.held;
-  if (finished == 0) co_return refusal;
   const auto wal = std::ranges::find(volumes_, true, &Volume::has_wal);
-  if (wal != volumes_.end() && finished < wal->space.total / 1000) {
+  const std::uint64_t total = wal == volumes_.end() ? 0 : wal->space.total;
+  const bool has_backlog = finished_.backlog > std::max(finished, total / 100);
+  if (has_backlog) {
+    refusal = refusal.with_text(
+        cat(refusal.text(), why_backlog(finished_.backlog_in, finished_.backlog, topic)));
+  }
+  if (finished == 0) co_return refusal;
+  if (finished < total / 1000) {
     co_return refusal.with_text(
-        cat(refusal.text(), "; unfinished messages or other files fill it"));
+        cat(refusal.text(), has_backlog ? "" : "; unfinished messages or other files fill it"));
   }
   if (finished_.kept >= finished_.held) {
     // A producer may have no right to know of other topics.

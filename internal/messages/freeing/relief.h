@@ -78,6 +78,9 @@ class Relief {
     std::string topic = {};   // that keeps the most
     HeldSpace obstacle = {};  // that holds the most
     TopicPartition held_in = {};
+    // The topic whose other messages take the most, and their bytes.
+    std::string backlog_in = {};
+    std::uint64_t backlog = 0;
   };
 
   bool any_topic_frees();

@@ -613,6 +613,18 @@ TEST_F(Freeing, RefusalBesideLittleFinishedWork_DoesNotBlameIt) {
   EXPECT_THAT(refused.error().text(), HasSubstr("unfinished messages or other files fill it"));
 }
 
+TEST_F(Freeing, RefusalBesideABacklog_NamesItsTopic) {
+  options.ingress.segment_bytes_max = options.ingress.preallocate_bytes = 16 << 10;
+  begin_freeing(1, 0);
+  for (int i = 0; i < 10; ++i) ASSERT_TRUE(produce_large());
+  c.sim.run_for(1min);
+  ASSERT_TRUE(replace_file(c.machine(1).disk(), "/other", Bytes(4 << 20)));
+  limit_disk(1, 0);
+  const Result<void> refused = produce_large();
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().text(), HasSubstr("unsettled messages of topic orders take"));
+}
+
 TEST_F(Freeing, RefusalOfAMirroredMessage_NamesTheFinishedWork) {
   begin_freeing(3, 0);
   replicate();
