@@ -21,12 +21,12 @@ using http::Method;
 
 // Writes a grant such as "produce:orders-*,audit" as an element of a "grants" array.
 Result<void> write_grant(json::Writer& w, std::string_view grant) {
-  constexpr std::string_view kActions[] = {"produce", "consume", "create", "admin"};
+  constexpr std::string_view kActions[] = {"produce", "consume", "create", "monitor", "admin"};
   std::size_t colon = std::min(grant.find(':'), grant.size());
   std::string_view action = grant.substr(0, colon);
   if (std::find(std::begin(kActions), std::end(kActions), action) == std::end(kActions)) {
-    return refuse(
-        cat("grant \"", grant, "\": the action must be produce, consume, create or admin"));
+    return refuse(cat("grant \"", grant,
+                      "\": the action must be produce, consume, create, monitor or admin"));
   }
   w.begin_object().member("action", action);
   std::string_view patterns = grant.substr(std::min(colon + 1, grant.size()));
@@ -259,7 +259,7 @@ CommandSpec user_group() {
       list,
       "",
       "ACTION[:PATTERN,...]",
-      "allow produce, consume, create or admin on the matching topics; can be repeated"};
+      "allow produce, consume, create, monitor or admin on the matching topics; can be repeated"};
   CommandSpec group = {.name = "user", .summary = "Manage users and their permissions"};
   group.children = {
       {.name = "add",

@@ -329,7 +329,7 @@ TEST_F(Security, UserCommands_PrintWhatReleaseTwoPrints) {
   EXPECT_THAT(ran.out, StartsWith("[\n  {\n    \"username\": \"admin\",\n    \"root\": true,\n"));
   ran = narad(broker, {"user", "grant", "svc", "--grant", "fly:x"}, root);
   EXPECT_EQ(ran.exit.code, 1);
-  EXPECT_THAT(ran.err, HasSubstr("the action must be produce, consume, create or admin"));
+  EXPECT_THAT(ran.err, HasSubstr("the action must be produce, consume, create, monitor or admin"));
   ran = narad(broker, {"user", "rm", "svc"}, root);
   EXPECT_EQ(ran.exit.code, 0) << ran.err;
   EXPECT_EQ(ran.out, "");

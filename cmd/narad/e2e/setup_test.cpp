@@ -69,8 +69,8 @@ TEST_F(ClusterSetup, Secrets_ArePrivateAndTheCaKeyIsInOneFile) {
   succeeds(update({"--rotate-secret"}));
   succeeds(install("prod/update-1/n1"));
   Words secrets = {"PRIVATE KEY"};
-  for (const char* name :
-       {"cluster-secret", "update-1/cluster-secret", "admin-password", "access-key-secret"}) {
+  for (const char* name : {"cluster-secret", "update-1/cluster-secret", "admin-password",
+                           "access-key-secret", "prometheus-password"}) {
     secrets.push_back(read_text(dir_ / "prod/" + name).substr(0, 32));
   }
   const std::string ca_key = read_text(dir_ / "prod/ca.key");
@@ -116,6 +116,28 @@ TEST_F(ClusterSetup, LaterRun_IsCompleteAndKeepsTheDescriptionAndTheContexts) {
               AllOf(HasSubstr(R"("n4")"), Not(HasSubstr(R"("n3")")), Not(HasSubstr(password))));
 }
 
+TEST_F(ClusterSetup, Renewal_KeepsTheLoginOfPrometheus) {
+  succeeds(update({"--renew"}));
+  EXPECT_EQ(read_text(dir_ / "prod/update-1/prometheus/narad-password"),
+            read_text(dir_ / "prod/prometheus-password"));
+  EXPECT_THAT(read_text(dir_ / "prod/update-1/n1/narad.json"),
+              ::testing::Not(::testing::HasSubstr("metrics_unauthenticated")));
+}
+
+TEST_F(ClusterSetup, ClusterWithoutALoginForPrometheus_KeepsPublicMetricsUntilTheyAreUnset) {
+  using ::testing::HasSubstr;
+  std::filesystem::remove(dir_ / "prod/prometheus-password");
+  for (int renewal = 0; renewal < 2; ++renewal) {
+    EXPECT_THAT(narad(update({"--renew"})).err, HasSubstr("--unset http.metrics_unauthenticated"));
+    succeeds(install("prod/current/n1"));
+    EXPECT_THAT(read_text(config_), HasSubstr(R"("metrics_unauthenticated": true)"));
+  }
+  succeeds(update({"--unset", "http.metrics_unauthenticated"}));
+  succeeds(install("prod/current/n1"));
+  EXPECT_EQ(narad({"config", "show", "http.metrics_unauthenticated", "--config", config_}).out,
+            "false\n");
+}
+
 TEST_F(ClusterSetup, NewDescription_AcceptsRetiredSettingsAndStoresNone) {
   using ::testing::AllOf, ::testing::HasSubstr, ::testing::Not;
   for (const std::string value : {"latest", "0.15", "0.15.0", "0.14.0"}) {
@@ -127,7 +149,7 @@ TEST_F(ClusterSetup, NewDescription_AcceptsRetiredSettingsAndStoresNone) {
     EXPECT_THAT(
         read_text(dir_ / value + "/cluster.json") + read_text(dir_ / value + "/n1/narad.json"),
         AllOf(Not(HasSubstr("defaults")), Not(HasSubstr("contract")),
-              HasSubstr(R"("metrics_unauthenticated": true)")));
+              Not(HasSubstr("metrics_unauthenticated"))));
   }
   Words words = creation("old");
   words.insert(words.end(), {"--defaults", "0.13.0"});

@@ -126,6 +126,9 @@ Result<ClusterState> read_cluster_state(const std::string& out) {
   NARAD_TRY(state.access_key_secret, stored_secret(out + "/access-key-secret"));
   NARAD_TRY(state.secret, stored_secret(latest + "/cluster-secret"));
   NARAD_TRY(state.previous_secret, stored_secret(latest + "/previous-cluster-secret", true));
+  if (const std::string path = latest + "/prometheus-password"; is_taken(path)) {
+    NARAD_TRY(state.prometheus_password, stored_secret(path));
+  }
   return state;
 }
 
@@ -148,6 +151,7 @@ Result<void> write_run(const std::string& directory, const ClusterState& state, 
   }
   files.push_back({"cluster-secret", secret_text(state.secret), true});
   files.push_back({"previous-cluster-secret", secret_text(state.previous_secret), true});
+  files.push_back({"prometheus-password", secret_text(state.prometheus_password), true});
   // This file comes last, because it marks the run as finished.
   files.push_back({"cluster.json", encode_description(state.description)});
   if (is_taken(directory + "/cluster.json")) {

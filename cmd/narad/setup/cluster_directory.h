@@ -21,6 +21,8 @@ struct ClusterState {
   // These two are stored by each run. The previous secret is empty except during a rotation.
   std::string secret = {};
   std::string previous_secret = {};
+  // Stored by each run. Empty if the last run was by release 0.15.0 or an earlier one.
+  std::string prometheus_password = {};
   ContextStore contexts = {};       // of the contexts.json that was changed last, in any run
   std::string edited_too_old = {};  // the cluster.json of an earlier run, if it was changed last
 };

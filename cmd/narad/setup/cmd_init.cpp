@@ -32,6 +32,7 @@ constexpr std::pair<InitMode, std::string_view> kInitModeFlags[] = {
 constexpr std::uint16_t kUnprivilegedPortMin = 1024;
 constexpr std::size_t kNewSecretBytes = 32;
 constexpr std::size_t kNewPasswordBytes = 16;
+constexpr const char* kPublicMetricsKey = "http.metrics_unauthenticated";
 
 // One run of the command.
 struct InitRun {
@@ -45,6 +46,7 @@ struct InitRun {
   UnixMillis expires{0};              // of the new certificates
   std::string current;                // the path under which the newest run is found
   std::vector<std::string> warnings;  // about the settings
+  bool has_new_login = false;         // for Prometheus
 };
 
 Result<InitRun> read_init_arguments(const Arguments& args) {
@@ -121,6 +123,27 @@ Result<void> update_state(InitRun& run, const Arguments& args) {
   return ok();
 }
 
+// The Prometheus of a cluster whose files have no password for it scrapes without a login. Its
+// metrics therefore stay public until the operator removes the setting.
+Result<void> ensure_prometheus_login(InitRun& run) {
+  ClusterState& state = run.state;
+  if (!state.prometheus_password.empty()) return ok();
+  NARAD_TRY(state.prometheus_password, random_secret(kNewPasswordBytes));
+  run.has_new_login = true;
+  if (run.mode != InitMode::create) state.description.settings.emplace(kPublicMetricsKey, "true");
+  return ok();
+}
+
+bool has_public_metrics(const Description& cluster) {
+  const auto given = cluster.settings.find(kPublicMetricsKey);
+  return given != cluster.settings.end() && given->second == "true";
+}
+
+std::string prometheus_user_command(const InitRun& run) {
+  return cat("  narad user add prometheus --grant 'monitor:*' --user-password-stdin <",
+             shell_path(run.current + "/prometheus-password"), '\n');
+}
+
 // Keeps the logins and the further contexts that the operator has saved.
 ContextStore contexts_of(const InitRun& run) {
   const Description& cluster = run.state.description;
@@ -163,6 +186,7 @@ Result<std::vector<NewFile>> files_of_run(InitRun& run) {
       {"haproxy/narad-ca.pem", ca},
       {"prometheus/prometheus.yml", prometheus_config(cluster)},
       {"prometheus/narad-alerts.yml", std::string(findings::alert_rules())},
+      {"prometheus/narad-password", secret_text(state.prometheus_password), true},
       {"prometheus/narad-ca.pem", ca}};
   for (const NodeDescription& node : cluster.nodes) {
     NARAD_TRY(
@@ -218,12 +242,17 @@ std::string init_summary(const InitRun& run) {
   const std::string use_contexts = cat(
       "  export NARAD_CONFIG_DIR=", shell_quote(std::filesystem::absolute(run.current).string()),
       '\n');
-  if (run.mode != InitMode::create)
+  if (run.mode != InitMode::create) {
+    text += cat("\nGive HAProxy and Prometheus their new files, and reload them. For the CLI:\n",
+                use_contexts);
+    if (!run.has_new_login && !has_public_metrics(cluster)) return text;
     return cat(text,
-               "\nGive HAProxy and Prometheus their new files, and reload them. For the CLI:\n",
-               use_contexts);
-  return cat(text, "\nThen, on this machine:\n", use_contexts, "  narad cluster doctor\n\nKeep ",
-             run.out,
+               "\nThe files for Prometheus have a login. Once every node runs this release, create "
+               "its user, or give an existing one this password and grant:\n",
+               prometheus_user_command(run));
+  }
+  return cat(text, "\nThen, on this machine:\n", use_contexts, "  narad cluster doctor\n",
+             prometheus_user_command(run), "\nKeep ", run.out,
              " private, and back it up. It holds the CA's key and the admin's password.\n");
 }
 
@@ -246,10 +275,17 @@ Result<void> apply_settings(Description& cluster, const Arguments& args) {
 Result<void> carry_out_init(InitRun& run, const Arguments& args) {
   const bool first = run.mode == InitMode::create;
   NARAD_TRY(first ? create_state(run) : update_state(run, args));
+  NARAD_TRY(ensure_prometheus_login(run));
   NARAD_TRY(set_proxy(run.state.description, args.text("proxy"), args.list("trusted-proxy")));
   NARAD_TRY(apply_settings(run.state.description, args));
   NARAD_TRY(check_description(run.state.description));
   NARAD_TRY(run.warnings, check_settings(run.state.description));
+  if (has_public_metrics(run.state.description)) {
+    run.warnings.push_back(
+        cat("anyone can read the topics' names and backlogs in /metrics. Once "
+            "Prometheus logs in, run this command with --unset ",
+            kPublicMetricsKey));
+  }
   // A new cluster is never rolled back to a release that has these settings.
   if (first) {
     std::erase_if(run.state.description.settings, [](const auto& setting) {

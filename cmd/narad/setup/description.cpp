@@ -36,10 +36,18 @@ constexpr std::string_view kGeneratedKeys[] = {"http.addr",
                                                "security.access_key_secret_file"};
 
 // A node's id is the name of its bundle and of its context, so it must differ from these.
-constexpr std::array<std::string_view, 11> kReservedIds = {
-    "access-key-secret",       "admin-password", "ca.key",        "ca.pem",
-    "cluster-secret",          "cluster.json",   "contexts.json", "haproxy",
-    "previous-cluster-secret", "prometheus",     "proxy"};
+constexpr std::array<std::string_view, 12> kReservedIds = {"access-key-secret",
+                                                           "admin-password",
+                                                           "ca.key",
+                                                           "ca.pem",
+                                                           "cluster-secret",
+                                                           "cluster.json",
+                                                           "contexts.json",
+                                                           "haproxy",
+                                                           "previous-cluster-secret",
+                                                           "prometheus",
+                                                           "prometheus-password",
+                                                           "proxy"};
 
 std::vector<std::string_view> pieces_of(std::string_view text, char separator) {
   std::vector<std::string_view> pieces;

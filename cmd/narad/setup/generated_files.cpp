@@ -82,8 +82,6 @@ std::map<std::string, std::string> settings_of(const Description& cluster) {
   settings.insert({{"topic.default_replication_factor", "3"},
                    {"storage.data_dir", std::string(kDataDirectory)},
                    {"audit.file", cat(kLogDirectory, "/audit.log")},
-                   // The proxy does not pass /metrics on.
-                   {"http.metrics_unauthenticated", "true"},
                    {"log.level", "info"},
                    {"log.format", "text"}});
   return settings;
@@ -315,7 +313,6 @@ std::string prometheus_config(const Description& cluster) {
   std::map<std::string, std::string> settings = settings_of(cluster);
   const std::string& own_listener = settings["http.metrics_addr"];
   const auto port = parse_number<std::uint16_t>(own_listener.substr(own_listener.rfind(':') + 1));
-  const bool login = !port && settings["http.metrics_unauthenticated"] != "true";
   std::string text = cat(
 R"(# Scrapes a Narad cluster. Keep narad-ca.pem and narad-alerts.yml beside this file.
 # Alerts reach nobody unless an Alertmanager runs at this address, and has a receiver.
@@ -331,7 +328,7 @@ scrape_configs:
 )", port ? "" : R"(    scheme: https
     tls_config:
       ca_file: narad-ca.pem
-)", !login ? "" : R"(    # Create this user, which needs no grant, and put its password beside this file.
+    # This user needs the grant monitor:*. Prometheus must be able to read the file.
     basic_auth:
       username: prometheus
       password_file: narad-password

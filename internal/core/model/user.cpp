@@ -37,6 +37,8 @@ std::string_view to_string(GrantAction action) {
       return "create";
     case GrantAction::admin:
       return "admin";
+    case GrantAction::monitor:
+      return "monitor";
   }
   NARAD_ASSERT(false, "unknown action");
 }

@@ -13,9 +13,11 @@
 
 namespace narad {
 
-enum class GrantAction : std::uint8_t { produce, consume, create, admin };
+enum class GrantAction : std::uint8_t { produce, consume, create, admin, monitor };
 inline constexpr std::array kGrantActions{GrantAction::produce, GrantAction::consume,
-                                          GrantAction::create, GrantAction::admin};
+                                          GrantAction::create, GrantAction::admin,
+                                          GrantAction::monitor};
+inline constexpr std::uint64_t kMonitorGrantLevel = 15;  // the feature level that can store one
 std::string_view to_string(GrantAction action);
 std::optional<GrantAction> parse_grant_action(std::string_view name);
 

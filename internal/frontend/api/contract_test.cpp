@@ -266,6 +266,8 @@ TEST(Guards, Metrics_NeedALoginUnlessOpenedOrMoved) {
   for (const char* open : {"/healthz", "/readyz", "/ui/"})
     EXPECT_EQ(f.get(open).status, 200) << open;
   f.as("stranger");
+  EXPECT_EQ(f.get("/metrics").status, 403);
+  f.broker.set_level(kMonitorGrantLevel - 1);
   EXPECT_EQ(f.get("/metrics").status, 200);
   Options options;
   options.metrics_unauthenticated = true;

@@ -56,6 +56,22 @@ std::optional<http::Response> check_admin(const security::Caller& caller) {
   return forbidden(cat("user ", security::name_of(caller), " has no admin grant"));
 }
 
+bool reads_all_metrics(const security::Caller& caller, const metastore::State& state) {
+  return security::is_admin(caller) || state.feature_level < kMonitorGrantLevel;
+}
+
+// Whether the caller may monitor each topic that a line of the metrics names. A quote inside a
+// label's value is escaped, so no value can look like a label.
+bool may_monitor_series(const security::Caller& caller, std::string_view line) {
+  constexpr std::array<std::string_view, 3> kTopicLabels{"topic=\"", "parent=\"", "child=\""};
+  return std::ranges::all_of(kTopicLabels, [&](std::string_view label) {
+    const std::size_t at = line.find(label);
+    if (at == std::string_view::npos) return true;
+    const std::string_view rest = line.substr(at + label.size());
+    return security::may(caller, GrantAction::monitor, rest.substr(0, rest.find('"')));
+  });
+}
+
 // Returns the topic or user named in the path.
 std::string_view subject_of(const http::Request& request) {
   NARAD_ASSERT(!request.match.route->params.empty(), request.match.route->pattern);
@@ -188,6 +204,28 @@ bool may_read(const security::Caller& caller, const Topic& topic) {
 std::optional<http::Response> check_read(const security::Caller& caller, const Topic& topic) {
   if (may_read(caller, topic)) return std::nullopt;
   return http::error_response(403, "no grant on this topic");
+}
+
+std::optional<http::Response> check_monitor(const security::Caller& caller,
+                                            const metastore::State& state) {
+  if (reads_all_metrics(caller, state) ||
+      std::ranges::count(caller->grants, GrantAction::monitor, &Grant::action) > 0) {
+    return std::nullopt;
+  }
+  return forbidden(cat("user ", security::name_of(caller),
+                       " has no monitor grant: ask an admin for one, such as monitor:*"));
+}
+
+std::string visible_metrics(const security::Caller& caller, const metastore::State& state,
+                            std::string text) {
+  if (reads_all_metrics(caller, state)) return text;
+  std::string visible;
+  for (std::string_view rest = text; !rest.empty();) {
+    const std::string_view line = rest.substr(0, std::min(rest.find('\n'), rest.size() - 1) + 1);
+    if (may_monitor_series(caller, line)) visible += line;
+    rest.remove_prefix(line.size());
+  }
+  return visible;
 }
 
 std::optional<http::Response> check_needs_preflight(const http::Request& request) {

@@ -90,6 +90,13 @@ std::optional<http::Response> check_manage(const security::Caller& caller,
 bool may_read(const security::Caller& caller, const Topic& topic);
 // Returns a 403 response unless may_read().
 std::optional<http::Response> check_read(const security::Caller& caller, const Topic& topic);
+// Returns a 403 response unless the caller is an admin or has a monitor grant. Until the cluster
+// can store that grant, every user may read all metrics.
+std::optional<http::Response> check_monitor(const security::Caller& caller,
+                                            const metastore::State& state);
+// Returns the text of the metrics without the series of topics that the caller may not monitor.
+std::string visible_metrics(const security::Caller& caller, const metastore::State& state,
+                            std::string text);
 // Refuses the requests that a page of another site can make a browser send, with its remembered
 // login and without a CORS preflight: 415 for a write with a form's content type or none, and 400
 // for a batch consume. A request with the X-Narad-Client header needs a preflight, and passes.

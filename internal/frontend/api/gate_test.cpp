@@ -212,6 +212,22 @@ TEST(Rights, EveryRoute_HasOne) {
   }
 }
 
+TEST(Rights, Metrics_NameOnlyTheTopicsOfTheMonitorGrant) {
+  Secured f;
+  f.add("scaler", {{GrantAction::monitor, {"orders*"}}, {GrantAction::produce, {"payroll"}}});
+  for (const char* topic : {"orders", "payroll"})
+    f.registry.gauge("narad_topic_role", {topic, "parent"}).set(1);
+  f.registry.gauge("narad_fanout_lag_messages", {"orders", "payroll", "0"}).set(1);
+  f.registry.gauge("narad_fanout_lag_messages", {"payroll", "orders-copy", "0"}).set(1);
+  f.as("scaler");
+  const std::string text = f.get("/metrics").body;
+  EXPECT_NE(text.find(R"(narad_topic_role{topic="orders")"), std::string::npos);
+  EXPECT_NE(text.find("\nnarad_http_requests_in_flight "), std::string::npos);
+  EXPECT_EQ(text.find("payroll"), std::string::npos);
+  f.as("admin");
+  EXPECT_NE(f.get("/metrics").body.find("payroll"), std::string::npos);
+}
+
 TEST(Rights, RouteThatNobodyThoughtAbout_IsRefusedEvenForRoot) {
   http::Request request;
   EXPECT_EQ(check_right(Right::unset, request, security::Caller(), metastore::State())->status,
@@ -226,9 +242,9 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
     std::string target, body;
     std::set<std::string> allowed;  // besides root and admin
   };
-  const std::set<std::string> everybody{"none",    "producer", "consumer",
-                                        "creator", "owner",    "elsewhere"};
-  const std::set<std::string> readers{"producer", "consumer", "owner"};
+  const std::set<std::string> everybody{"none",  "producer",  "consumer", "creator",
+                                        "owner", "elsewhere", "monitor"};
+  const std::set<std::string> readers{"producer", "consumer", "owner", "monitor"};
   const std::vector<Case> cases{
       {"POST /v1/topics", "/v1/topics", R"({"name":"orders-new"})", {"creator"}},
       {"GET /v1/topics", "/v1/topics", "", everybody},
@@ -411,7 +427,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
       {"GET /ui/{file}", "/ui/main.js", "", everybody},
       {"GET /healthz", "/healthz", "", everybody},
       {"GET /readyz", "/readyz", "", everybody},
-      {"GET /metrics", "/metrics", "", everybody},
+      {"GET /metrics", "/metrics", "", {"monitor"}},
       {"GET /v1/openapi.json", "/v1/openapi.json", "", everybody},
   };
   std::set<std::string_view> covered;
@@ -431,6 +447,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
       f.add("producer", {{GrantAction::produce, {"or*"}}});
       f.add("consumer", {{GrantAction::consume, {"orders"}}});
       f.add("creator", {{GrantAction::create, {"orders-*"}}});
+      f.add("monitor", {{GrantAction::monitor, {"orders"}}});
       f.add("victim", {});
       f.add("elsewhere", {{GrantAction::produce, {"order"}},
                           {GrantAction::consume, {"other*"}},
@@ -511,8 +528,9 @@ TEST(TopicMadeElsewhere, WhatChangesOrUsesIt_FindsIt) {
     f.as("admin");
     if (target.ends_with("produce:batch")) f.headers["Content-Type"] = "application/x-ndjson";
     EXPECT_EQ(f.status(method, target, body), expected) << target;
-    // A schema change also confirms that it compares with the current version.
-    EXPECT_EQ(f.broker.catch_ups, method == Method::patch ? 2u : 1u) << target;
+    // A schema change also confirms the current version, and a deletion the topic's links.
+    EXPECT_EQ(f.broker.catch_ups, method == Method::patch || method == Method::delete_ ? 2u : 1u)
+        << target;
   }
 }
 
@@ -573,7 +591,7 @@ TEST(TopicMadeElsewhere, NothingElse_WaitsForNews) {
   f.as("admin");
   f.topic("known");
   EXPECT_EQ(f.post("/v1/topics/known/produce", "x").status, 202);
-  EXPECT_EQ(f.remove("/v1/topics/known").status, 204);
+  EXPECT_EQ(f.remove("/v1/topics/known?accept_loss=1").status, 204);
   EXPECT_EQ(f.broker.catch_ups, 0u);
 }
 

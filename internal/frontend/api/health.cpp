@@ -1,5 +1,6 @@
 // Handlers for liveness, readiness, metrics and the OpenAPI document.
 #include "internal/frontend/api/forwarded.h"
+#include "internal/frontend/api/gate.h"
 #include "internal/frontend/api/routes.h"
 #include "pkg/base/assert.h"
 #include "pkg/http/query.h"
@@ -48,15 +49,18 @@ Task<http::Response> readyz(Context& context, http::Request request) {
   co_return http::json_response(503, w.take() + "\n");
 }
 
-Task<http::Response> metrics_text(Context& context, http::Request) {
+Task<http::Response> metrics_text(Context& context, http::Request request) {
   if (!context.options.metrics_on_api_port) {
     co_return http::error_response(
         404, "this port does not serve /metrics: use the address in the setting http.metrics_addr");
   }
+  const security::Caller& caller = call_of(request).caller;
+  const metastore::ViewPtr view = context.broker.view();
+  if (auto denied = check_monitor(caller, *view)) co_return std::move(*denied);
   http::Response response;
   response.status = 200;
   response.content_type = metrics::kContentType;
-  response.body = context.registry.expose();
+  response.body = visible_metrics(caller, *view, context.registry.expose());
   co_return response;
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <set>
+#include <variant>
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/cluster/metastore/rules/fault_rules.h"
@@ -9,7 +10,15 @@
 
 namespace narad::metastore {
 
-std::uint64_t level_needed(const Command& /*command*/) { return 0; }
+std::uint64_t level_needed(const Command& command) {
+  const auto level_of_grants = [](const std::vector<Grant>& grants) -> std::uint64_t {
+    const bool monitors = std::ranges::count(grants, GrantAction::monitor, &Grant::action) > 0;
+    return monitors ? kMonitorGrantLevel : 0;
+  };
+  if (const auto* c = std::get_if<CreateUser>(&command)) return level_of_grants(c->grants);
+  if (const auto* c = std::get_if<SetUserGrants>(&command)) return level_of_grants(c->grants);
+  return 0;
+}
 
 bool awaits_raise(const State& state) {
   return state.feature_level < kOldestServedLevel && state.members.size() > 0;

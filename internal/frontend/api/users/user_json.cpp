@@ -45,7 +45,7 @@ Result<std::vector<Grant>> to_grants(std::vector<RawGrant> raw) {
     const auto action = parse_grant_action(r.action);
     if (!action) {
       return bad_input(cat("unknown action \"", shortened(r.action, 100, "..."),
-                           "\": use produce, consume, create or admin"));
+                           "\": use produce, consume, create, monitor or admin"));
     }
     Grant grant{*action, std::move(r.patterns)};
     NARAD_TRY(validate_grant(grant));

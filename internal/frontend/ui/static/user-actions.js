@@ -15,6 +15,7 @@ export const ACTIONS = [
   {action: 'produce', title: 'Produce', about: 'Publish messages.'},
   {action: 'consume', title: 'Consume', about: 'Consume, browse, delete, reschedule and redrive messages.'},
   {action: 'create', title: 'Create', about: 'Create topics, and then own them.'},
+  {action: 'monitor', title: 'Monitor', about: 'Read metrics and backlogs, but no messages.'},
 ];
 
 /**
