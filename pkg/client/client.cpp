@@ -169,6 +169,10 @@ Error too_many_handles() {
           cat("a call may have at most ", client::kAckHandlesMax, " receipt handles")};
 }
 
+std::string_view query_of(client::OnLoss on_loss) {
+  return on_loss == client::OnLoss::accept ? "?accept_loss=true" : "";
+}
+
 }  // namespace
 
 Client::Client(Env& env, std::string server, std::string user, std::string password,
@@ -307,9 +311,11 @@ Task<Result<std::vector<client::SchemaVersion>>> Client::schema_history(std::str
   co_return client::decode_schema_history(std::move(answer.body));
 }
 
-Task<Result<client::TopicInfo>> Client::change_topic(std::string name, client::TopicChange change) {
+Task<Result<client::TopicInfo>> Client::change_topic(std::string name, client::TopicChange change,
+                                                     client::OnLoss on_loss) {
   std::string body = client::encode_topic_change(change);
-  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::patch, topic_target(name), std::move(body),
+  std::string target = topic_target(name, query_of(on_loss));
+  NARAD_CO_TRY(auto answer, co_await call(kOk, Method::patch, std::move(target), std::move(body),
                                           "application/json"));
   co_return client::decode_topic(std::move(answer.body));
 }
@@ -322,8 +328,8 @@ Task<Result<client::TopicInfo>> Client::resume_topic(std::string name) {
   return change_topic(std::move(name), {.paused = false});
 }
 
-Task<Result<void>> Client::delete_topic(std::string name) {
-  NARAD_CO_TRY(co_await call(kNoContent, Method::delete_, topic_target(name)));
+Task<Result<void>> Client::delete_topic(std::string name, client::OnLoss on_loss) {
+  NARAD_CO_TRY(co_await call(kNoContent, Method::delete_, topic_target(name, query_of(on_loss))));
   co_return ok();
 }
 
@@ -336,8 +342,10 @@ Task<Result<client::TopicInfo>> Client::attach_child(std::string parent, std::st
   co_return client::decode_topic(std::move(answer.body));
 }
 
-Task<Result<void>> Client::detach_child(std::string parent, std::string child) {
-  std::string target = cat(topic_target(parent), "/children/", encode_component(child));
+Task<Result<void>> Client::detach_child(std::string parent, std::string child,
+                                        client::OnLoss on_loss) {
+  std::string target =
+      cat(topic_target(parent), "/children/", encode_component(child), query_of(on_loss));
   NARAD_CO_TRY(co_await call(kNoContent, Method::delete_, std::move(target)));
   co_return ok();
 }

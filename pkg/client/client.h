@@ -150,17 +150,20 @@ class Client {
   Task<Result<std::string>> topic_json(std::string name);
   // Returns the versions of the topic's schema, oldest first.
   Task<Result<std::vector<client::SchemaVersion>>> schema_history(std::string name);
-  Task<Result<client::TopicInfo>> change_topic(std::string name, client::TopicChange change);
+  Task<Result<client::TopicInfo>> change_topic(std::string name, client::TopicChange change,
+                                               client::OnLoss on_loss = client::OnLoss::refuse);
   // A paused topic accepts messages and settlements, and grants no lease. Both calls are safe to
   // repeat.
   Task<Result<client::TopicInfo>> pause_topic(std::string name);
   Task<Result<client::TopicInfo>> resume_topic(std::string name);
-  Task<Result<void>> delete_topic(std::string name);
+  Task<Result<void>> delete_topic(std::string name,
+                                  client::OnLoss on_loss = client::OnLoss::refuse);
 
   // Makes an existing topic a fan-out child, and returns the parent.
   Task<Result<client::TopicInfo>> attach_child(std::string parent, std::string child,
                                                client::AttachOptions options = {});
-  Task<Result<void>> detach_child(std::string parent, std::string child);
+  Task<Result<void>> detach_child(std::string parent, std::string child,
+                                  client::OnLoss on_loss = client::OnLoss::refuse);
   // Returns the topic's children with their lag, in the order of attachment.
   Task<Result<std::vector<client::ChildInfo>>> children(std::string parent);
 

@@ -154,6 +154,17 @@ TEST(Client, RouteThatTheServerLacks_IsNamed) {
   });
 }
 
+TEST(Client, AcceptedLoss_IsInTheQuery) {
+  run([](Client& client, Script& script) -> Task<void> {
+    (void)co_await client.delete_topic("t", client::OnLoss::accept);
+    (void)co_await client.detach_child("t", "c", client::OnLoss::accept);
+    (void)co_await client.change_topic("t", {}, client::OnLoss::accept);
+    EXPECT_EQ(script.seen.at(0).target, "/v1/topics/t?accept_loss=true");
+    EXPECT_EQ(script.seen.at(1).target, "/v1/topics/t/children/c?accept_loss=true");
+    EXPECT_EQ(script.seen.at(2).target, "/v1/topics/t?accept_loss=true");
+  });
+}
+
 TEST(Client, UserAndPrefix_GoIntoEveryCall) {
   run(
       [](Client& client, Script& script) -> Task<void> {

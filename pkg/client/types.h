@@ -141,6 +141,10 @@ struct ChildInfo {
   bool replica = false;
 };
 
+// What the server does with a request that would give up unsettled messages as a side effect. A
+// refusal is a conflict with reasons::kLossNotAccepted.
+enum class OnLoss : std::uint8_t { refuse, accept };
+
 struct AttachOptions {
   std::int64_t delay_ms = 0;
   bool from_earliest = false;  // also copy the records that the parent still retains

@@ -11,7 +11,7 @@ namespace {
 constexpr std::array kSent{
     kNothingChanged,  kTopicNotFound,   kRecord,         kFeatureLevel, kLevelRising,
     kPurgeIncomplete, kRedriveRunning,  kDataMissing,    kObjectStore,  kDeduplicationFull,
-    kTopicFull,       kCompleteButFull, kTopicProtected, kNoRoom};
+    kTopicFull,       kCompleteButFull, kTopicProtected, kNoRoom,       kLossNotAccepted};
 
 }  // namespace
 

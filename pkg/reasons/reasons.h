@@ -30,6 +30,9 @@ inline constexpr ErrorReason kDeduplicationFull{"deduplication_full"};
 inline constexpr ErrorReason kTopicFull{"topic_full"};
 // The request could discard the backlog of a protected topic.
 inline constexpr ErrorReason kTopicProtected{"topic_protected"};
+// The request would give up unsettled messages, or may, and lacks accept_loss. The number says how
+// many were counted.
+inline constexpr ErrorReason kLossNotAccepted{"loss_not_accepted"};
 // Only between nodes: a follower has no space for records from before the caller's epoch, and its
 // process knows that its log has every record that was committed while it was in sync.
 inline constexpr ErrorReason kCompleteButFull{"complete_but_full"};

@@ -2,6 +2,7 @@
 #include "cmd/narad/cluster/commands.h"
 #include "cmd/narad/common/file.h"
 #include "cmd/narad/common/flags.h"
+#include "cmd/narad/common/loss_consent.h"
 #include "cmd/narad/common/operator.h"
 #include "cmd/narad/common/view_parts.h"
 #include "pkg/base/text.h"
@@ -38,21 +39,24 @@ void print_import(Session& s, const std::vector<std::string>& changes,
   print_json(s.terminal, w.end_object().take());
 }
 
-Task<Result<json::Document>> send_import(Session& s, const std::string& file, bool dry_run) {
-  std::string target = dry_run ? "/v1/cluster/import?dry_run=true" : "/v1/cluster/import";
-  auto answer = co_await s.client.call(client::kOk, http::Method::post, std::move(target), file,
-                                       "application/json");
+// The arguments outlive the task.
+Task<Result<json::Document>> send_import(Session& s, LossConsent& consent, const std::string& file,
+                                         bool dry_run) {
+  auto request = dry_run
+                     ? s.client.call(client::kOk, http::Method::post,
+                                     "/v1/cluster/import?dry_run=true", file, "application/json")
+                     : consent.call(client::kOk, http::Method::post, "/v1/cluster/import", file);
+  auto answer = co_await std::move(request);
   if (!answer) co_return answer.error().with_context(s.args.operand(0));
   const Error unreadable(Errc::data_loss, "the server's response is not the report of an import");
   co_return read_object(std::move(answer.value().body), unreadable);
 }
 
-// Returns whether there are any.
-bool print_import_warnings(Session& s, const Fields& report) {
-  const std::vector<std::string> warnings = report.texts("warnings");
-  for (const std::string& warning : warnings)
-    print_err(s.terminal, cat("warning: ", warning, "\n"));
-  return !warnings.empty();
+std::string import_warnings(const Fields& report) {
+  std::string lines;
+  for (const std::string& warning : report.texts("warnings"))
+    lines += cat("warning: ", warning, "\n");
+  return lines;
 }
 
 Task<Result<int>> import_definitions(Session& s) {
@@ -61,21 +65,23 @@ Task<Result<int>> import_definitions(Session& s) {
                                 : read_whole(path, kDefinitionsFileBytesMax);
   if (!file) co_return refuse(file.error().text());
   const bool dry_run = s.args.flag("dry-run");
-  if (!dry_run && !s.args.flag("yes") && s.terminal.is_interactive()) {
-    NARAD_CO_TRY(const json::Document preview, co_await send_import(s, file.value(), true));
-    if (print_import_warnings(s, Fields(preview.root())) &&
-        !confirmed(s, cat("import ", path, " on ", s.login.server, "?")))
-      co_return refuse("aborted");
+  LossConsent consent(s, cat("import ", path), s.args.flag("yes"));
+  if (!dry_run && !consent.is_given()) {
+    NARAD_CO_TRY(const json::Document preview,
+                 co_await send_import(s, consent, file.value(), true));
+    if (const std::string warnings = import_warnings(Fields(preview.root())); !warnings.empty()) {
+      NARAD_CO_TRY(consent.ask(warnings));
+    }
   }
   std::vector<std::string> changes, notes;
   for (bool complete = false; !complete;) {
-    const Result<json::Document> answer = co_await send_import(s, file.value(), dry_run);
+    const Result<json::Document> answer = co_await send_import(s, consent, file.value(), dry_run);
     if (!answer) {
       if (!changes.empty()) print_import(s, changes, notes);
       co_return answer.error();
     }
     const Fields report(answer.value().root());
-    print_import_warnings(s, report);
+    print_err(s.terminal, import_warnings(report));
     const std::vector<std::string> made = report.texts("changes");
     changes.insert(changes.end(), made.begin(), made.end());
     for (std::string& note : report.texts("notes")) notes.push_back(std::move(note));
@@ -111,26 +117,28 @@ CommandSpec export_command() {
 }
 
 CommandSpec import_command() {
-  return {.name = "import",
-          .operands = "FILE",
-          .operands_min = 1,
-          .operands_max = 1,
-          .summary = "Make the cluster match a file of definitions",
-          .details =
-              "FILE is the output of narad cluster export, or - for standard input. It may have "
-              "comments and trailing commas, and up to 64 MiB.\n\n"
-              "The import creates and changes topics and users. It deletes nothing, and changes no "
-              "setting that the file does not name. The whole file is checked first, so a file "
-              "that is refused changes nothing. It is safe to repeat.\n\n"
-              "If a shorter retention deletes unsettled messages, a warning on standard error "
-              "counts them. If standard input and output are terminals, the command asks first.",
-          .flags = {{"dry-run", 0, FlagKind::boolean, "false", "",
-                     "list the changes without making them"},
-                    kYes,
-                    kOutput},
-          .connects = true,
-          .exit_style = ExitCodeStyle::operators,
-          .run = cluster_import};
+  return {
+      .name = "import",
+      .operands = "FILE",
+      .operands_min = 1,
+      .operands_max = 1,
+      .summary = "Make the cluster match a file of definitions",
+      .details =
+          "FILE is the output of narad cluster export, or - for standard input. It may have "
+          "comments and trailing commas, and up to 64 MiB.\n\n"
+          "The import creates and changes topics and users. It deletes nothing, and changes no "
+          "setting that the file does not name. The whole file is checked first, so a file "
+          "that is refused changes nothing. It is safe to repeat.\n\n"
+          "A shorter retention and fanout_only can give up unsettled messages. If they would, or "
+          "if that is unknown, the command shows the count, and asks on a terminal. Otherwise it "
+          "fails unless you give --yes.",
+      .flags = {{"dry-run", 0, FlagKind::boolean, "false", "",
+                 "list the changes without making them"},
+                kYes,
+                kOutput},
+      .connects = true,
+      .exit_style = ExitCodeStyle::operators,
+      .run = cluster_import};
 }
 
 }  // namespace narad::cli

@@ -53,17 +53,15 @@ TEST(FanoutCli, CommandsThatLeaveMessagesOut_SaySo) {
   ASSERT_EQ(topic({"add", "later", "--parent", "orders", "--delay", "1h"}).exit.code, 0);
   ASSERT_TRUE(broker.client().post("/v1/topics/orders/produce", "1"));
   ASSERT_TRUE(await_records(broker.port(), "early", 1, std::chrono::seconds(60)));
-  ASSERT_TRUE(soon([&] {
-    return topic({"rm", "orders"})
-               .err.find("later will be detached and kept, without the 1 message") !=
-           std::string::npos;
-  }));
+  EXPECT_THAT(topic({"rm", "orders"}).err, HasSubstr("later will be detached and kept"));
   EXPECT_THAT(topic({"add", "late", "--parent", "orders", "--replica"}).err,
               HasSubstr("--from earliest"));
   EXPECT_THAT(topic({"edit", "late", "--retention", "1h"}).err,
               HasSubstr("late keeps messages for only 1h"));
   EXPECT_THAT(topic({"detach", "later", "orders"}).err, HasSubstr("it is its parent"));
-  EXPECT_THAT(topic({"detach", "orders", "later"}).err, HasSubstr("later was 1 message behind"));
+  EXPECT_THAT(topic({"detach", "orders", "later"}).err,
+              HasSubstr("later would never get the 1 message"));
+  EXPECT_EQ(topic({"detach", "orders", "later", "--yes"}).exit.code, 0);
 }
 
 }  // namespace

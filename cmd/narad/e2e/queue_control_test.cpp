@@ -139,7 +139,7 @@ TEST_F(QueueControl, DistantSchedules_AreKeptAndWarnAboutAShorterRetention) {
   EXPECT_THAT(shown(kFirstJob), HasSubstr("delayed until " + in_days(200).substr(0, 10)));
   admin_.does({"pub", "jobs", "2", "--id", kSecondJob, "--delay", "365d"});
   EXPECT_THAT(shown(kSecondJob), HasSubstr("delayed until"));
-  EXPECT_THAT(admin_.does({"topic", "edit", "jobs", "--retention", "300d"}),
+  EXPECT_THAT(admin_.does({"topic", "edit", "jobs", "--retention", "300d", "--yes"}),
               HasSubstr("warning: waiting messages may need a retention of"));
 }
 
@@ -168,16 +168,19 @@ class ShorterRetention : public QueueControl {
   const std::string file_ = directory_ / "topics.json";
 };
 
-TEST_F(ShorterRetention, Script_IsWarnedOnStandardErrorAndNotAsked) {
+TEST_F(ShorterRetention, Script_NeedsYesAndIsWarnedOnStandardError) {
   EXPECT_THAT(admin_.attempt({"topic", "edit", "jobs", "--retention", "1h", "--dry-run"}).err,
               HasSubstr("warning: 2 unsettled messages would expire"));
   EXPECT_THAT(admin_.attempt({"cluster", "import", file_, "--dry-run"}).err,
               HasSubstr("warning: topic jobs: 2 unsettled messages would expire"));
+  EXPECT_THAT(admin_.fails({"topic", "edit", "jobs", "--retention", "1h"}), HasSubstr("--yes"));
+  EXPECT_THAT(admin_.fails({"cluster", "import", file_}), HasSubstr("--yes"));
+  EXPECT_THAT(admin_.fails({"topic", "edit", "jobs", "--fanout-only"}), HasSubstr("--yes"));
   EXPECT_FALSE(is_lowered());
-  EXPECT_THAT(admin_.attempt({"topic", "edit", "jobs", "--retention", "7d"}).err,
+  EXPECT_THAT(admin_.attempt({"topic", "edit", "jobs", "--retention", "7d", "--yes"}).err,
               HasSubstr("warning: 2 unsettled messages will expire"));
   EXPECT_TRUE(is_lowered());
-  EXPECT_THAT(admin_.attempt({"cluster", "import", file_}).err,
+  EXPECT_THAT(admin_.attempt({"cluster", "import", file_, "--yes"}).err,
               HasSubstr("warning: topic jobs: 2 unsettled messages will expire"));
 }
 
@@ -199,15 +202,17 @@ TEST_F(ShorterRetention, QuestionOfTopicRm_HasTheCountAndTheServer) {
                             " and all its messages, including 2 unsettled messages? [y/N]")));
 }
 
-TEST_F(ShorterRetention, QuestionOfTopicRm_CountsWhatAChildHasYetToGet) {
+TEST_F(ShorterRetention, EndOfALink_AsksWithWhatTheChildHasYetToGet) {
   admin_.does({"topic", "add", "later", "--parent", "jobs", "--delay", "1h"});
-  EXPECT_THAT(answering("n", "topic rm later"), HasSubstr("0 unsettled messages? [y/N]"));
   admin_.does({"pub", "jobs", "3"});
-  EXPECT_TRUE(soon([&] {
-    return answering("n", "topic rm later")
-               .find(", and 1 that its parent has not copied to it yet? [y/N]") !=
-           std::string::npos;
-  }));
+  EXPECT_THAT(answering("n", "topic rm later"),
+              HasSubstr(", and any that its parent has not copied to it yet? [y/N]"));
+  const auto counts = HasSubstr("later would never get the 1 message");
+  EXPECT_THAT(answering("'y\nn'", "topic rm later"), counts);
+  EXPECT_THAT(answering("n", "topic detach jobs later"), counts);
+  EXPECT_THAT(admin_.does({"topic", "children", "jobs"}), HasSubstr("later"));
+  EXPECT_THAT(answering("y", "topic detach jobs later"), counts);
+  EXPECT_THAT(admin_.does({"topic", "children", "jobs"}), ::testing::Not(HasSubstr("later")));
 }
 
 TEST_F(QueueControl, FlagsOfDiskSpace_ReachTheTopic) {
@@ -287,7 +292,7 @@ TEST_F(QueueControl, DelayOfMoreThan49Days_SurvivesASalvage) {
   admin_.does({"fsck", "salvage", directory_ / "data/topics/jobs/p00000", "--produce", "--topic",
                "saved", "--progress", directory_ / "progress"});
   admin_.does({"topic", "message", "saved", kFirstJob});
-  EXPECT_THAT(admin_.does({"topic", "edit", "saved", "--retention", "199d"}),
+  EXPECT_THAT(admin_.does({"topic", "edit", "saved", "--retention", "199d", "--yes"}),
               HasSubstr("warning: waiting messages"));
 }
 

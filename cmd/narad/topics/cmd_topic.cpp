@@ -3,6 +3,7 @@
 #include "cmd/narad/common/file.h"
 #include "cmd/narad/common/flags.h"
 #include "cmd/narad/common/format.h"
+#include "cmd/narad/common/loss_consent.h"
 #include "cmd/narad/common/session.h"
 #include "cmd/narad/common/view_parts.h"
 #include "cmd/narad/topics/commands.h"
@@ -308,11 +309,10 @@ Task<Result<int>> edit(Session& s) {
     print_topic_warnings(s, preview.body);
     co_return 0;
   }
-  if (s.args.given("retention") && !s.args.flag("yes") && s.terminal.is_interactive()) {
-    if (!co_await confirm_retention(s, target, body)) co_return refuse("aborted");
-  }
+  LossConsent consent(s, cat("change topic ", s.args.operand(0)), s.args.flag("yes"));
+  NARAD_CO_TRY(co_await confirm_retention(s, consent, target, body));
   NARAD_CO_TRY(client::Answer answer,
-               co_await s.client.call(client::kOk, Method::patch, target, std::move(body)));
+               co_await consent.call(client::kOk, Method::patch, target, std::move(body)));
   print_data(s, answer.body);
   print_topic_warnings(s, answer.body);
   if (s.args.given("retention")) {
@@ -324,13 +324,14 @@ Task<Result<int>> edit(Session& s) {
 Task<Result<int>> remove_topic(Session& s) {
   const std::string& name = s.args.operand(0);
   s.terminal.err(co_await dependants_note(s.client, name));
-  if (!s.args.flag("yes") && !s.args.flag("force")) {
+  LossConsent consent(s, cat("delete topic ", name), s.args.flag("yes") || s.args.flag("force"));
+  if (!consent.is_given()) {
     s.terminal.err(co_await children_note(s.client, name));
     print_out(s.terminal, co_await deletion_question(s));
     std::string answer = s.terminal.read_line();
     if (answer != "y" && answer != "Y" && answer != "yes") co_return refuse("aborted");
   }
-  NARAD_CO_TRY(co_await s.client.delete_topic(name));
+  NARAD_CO_TRY(co_await consent.call(client::kNoContent, Method::delete_, topic_path(name)));
   s.terminal.out(cat("deleted ", name, "\n"));
   co_return 0;
 }
@@ -346,9 +347,9 @@ Task<Result<int>> attach(Session& s) {
 Task<Result<int>> detach(Session& s) {
   std::string child = http::encode_component(s.args.operand(1));
   std::string target = topic_path(s.args.operand(0), cat("/children/", child));
-  const std::string note = co_await uncopied_note(s.client, s.args.operand(0), s.args.operand(1));
-  NARAD_CO_TRY(co_await print_response(s, client::kNoContent, Method::delete_, std::move(target)));
-  s.terminal.err(note);
+  LossConsent consent(s, cat("detach ", s.args.operand(1), " from ", s.args.operand(0)),
+                      s.args.flag("yes"));
+  NARAD_CO_TRY(co_await consent.call(client::kNoContent, Method::delete_, std::move(target)));
   co_return 0;
 }
 
@@ -455,9 +456,9 @@ CommandSpec topic_edit_command() {
       .details =
           "Changes only the settings that you give, and prints the topic. Give at "
           "least one. Warnings go to standard error.\n\n"
-          "A shorter retention deletes messages, settled or not. A warning says how many unsettled "
-          "messages would expire. If there are any, and standard input and output are terminals, "
-          "the command asks for confirmation.\n\n"
+          "A shorter retention and --fanout-only can give up unsettled messages. If they would, or "
+          "if that is unknown, the command shows the count, and asks on a terminal. Otherwise it "
+          "fails unless you give --yes.\n\n"
           "--local-retention off stops the uploads of a tiered topic. The messages in the object "
           "store stay readable until they expire.\n\n"
           "After --replication-factor, the cluster adds or removes replicas in the background; "
@@ -567,7 +568,9 @@ CommandSpec topic_group() {
        .summary = "Delete a topic and all its messages",
        .details = "Before it asks for confirmation, the command names the topic's children, its "
                   "parent if it is a replica topic, and the topics that send their dead letters to "
-                  "it. The question names the server, and counts the unsettled messages.",
+                  "it. The question names the server, and counts the unsettled messages.\n\n"
+                  "If a link ends while the child still lacks messages, a second question counts "
+                  "those. Without a terminal, that needs --yes.",
        .flags = {kYes, kForceAsYes},
        .connects = true,
        .run = topic_rm},
@@ -588,8 +591,12 @@ CommandSpec topic_group() {
        .operands_min = 2,
        .operands_max = 2,
        .summary = "Detach a fan-out child from a topic",
-       .details = "CHILD becomes a standalone topic and keeps its messages. Messages that have not "
-                  "been copied yet, including delayed ones that are not due, are not copied.",
+       .details =
+           "CHILD becomes a standalone topic and keeps its messages. Messages that have not "
+           "been copied yet, including delayed ones that are not due, are not copied. "
+           "If there are any, or if that is unknown, the command shows their count, and asks "
+           "on a terminal. Otherwise it fails unless you give --yes.",
+       .flags = {kYes},
        .connects = true,
        .run = topic_detach},
       {.name = "children",

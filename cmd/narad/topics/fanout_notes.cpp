@@ -54,11 +54,8 @@ Task<std::string> children_note(Client& client, std::string parent) {
   if (!children) co_return "";
   std::string note;
   for (const client::ChildInfo& child : children.value()) {
-    note += cat("note: its child ", printable(child.name, false), " will be detached and kept");
-    if (child.lag_messages > 0) {
-      note += cat(", without the ", counted(child.lag_messages, "message"), " not copied yet");
-    }
-    note += '\n';
+    note += cat("note: its child ", printable(child.name, false),
+                " will be detached and kept, without the messages that are not copied yet\n");
   }
   co_return note;
 }
@@ -82,21 +79,6 @@ Task<std::string> dependants_note(Client& client, std::string topic) {
                 shell_command("narad topic edit", {t.name}, "--dead-letter-topic NAME"), "\n");
   }
   co_return note;
-}
-
-Task<Result<std::uint64_t>> uncopied_messages(Client& client, std::string parent,
-                                              std::string child) {
-  NARAD_CO_TRY(const auto children, co_await client.children(std::move(parent)));
-  const auto found = std::ranges::find(children, child, &client::ChildInfo::name);
-  co_return found == children.end() ? 0 : found->lag_messages;
-}
-
-Task<std::string> uncopied_note(Client& client, std::string parent, std::string child) {
-  const auto lag = co_await uncopied_messages(client, std::move(parent), child);
-  if (!lag || lag.value() == 0) co_return "";
-  co_return cat("note: ", printable(child, false), " was ", counted(lag.value(), "message"),
-                " behind, and will not get those. To copy them with all that the parent retains, "
-                "attach it again with --from earliest\n");
 }
 
 Task<std::string> redrive_copies_note(Client& client, std::string from, std::string to) {

@@ -8,9 +8,6 @@
 namespace narad::cli {
 
 std::string retention_text(std::int64_t ms);
-// Returns how many messages `parent` has yet to copy to `child`; 0 if that is not its child.
-Task<Result<std::uint64_t>> uncopied_messages(Client& client, std::string parent,
-                                              std::string child);
 
 // Says that a new replica, given as its JSON, lacks the messages that its parent already had.
 std::string late_replica_note(std::string replica_json);
@@ -20,8 +17,6 @@ Task<std::string> shorter_replicas_note(Client& client, std::string topic_json);
 Task<std::string> children_note(Client& client, std::string parent);
 // Names the topics that send their dead letters to `topic`, and the one of which it is a replica.
 Task<std::string> dependants_note(Client& client, std::string topic);
-// Says how many messages `child` will never get if it is detached now.
-Task<std::string> uncopied_note(Client& client, std::string parent, std::string child);
 // Names the children of `to`, unless the messages of the dead-letter topic `from` all came from it.
 Task<std::string> redrive_copies_note(Client& client, std::string from, std::string to);
 

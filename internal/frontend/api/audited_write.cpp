@@ -1,7 +1,9 @@
 #include "internal/frontend/api/audited_write.h"
 
+#include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/status.h"
 #include "pkg/env/net.h"
+#include "pkg/http/query.h"
 
 namespace narad::api {
 
@@ -11,6 +13,7 @@ AuditedWrite::AuditedWrite(const http::Request& request, std::string_view action
   event.remote = to_string(*request.peer);
   event.action = action;
   if (!request.match.route->params.empty()) event.target = request.match.values[0];
+  accepts_loss = parse_switch(http::Query(request.query()), "accept_loss").value_or(false);
 }
 
 Task<http::Response> audited(Context& context, AuditedWrite write, Task<http::Response> handler) {
@@ -33,6 +36,7 @@ Task<http::Response> audited(Context& context, AuditedWrite write, Task<http::Re
   event.error = error_text(response);
   if (!write.call->target.empty()) event.target = write.call->target;
   event.details = std::move(write.call->details);
+  if (write.accepts_loss) event.details.emplace(event.details.begin(), "accept_loss");
   co_await context.security.audit().record(std::move(event));
   if (cut_off) std::rethrow_exception(cut_off);
   co_return response;

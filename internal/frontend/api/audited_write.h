@@ -12,6 +12,7 @@ struct AuditedWrite {
 
   std::shared_ptr<const Call> call;
   security::AuditEvent event;
+  bool accepts_loss = false;
 };
 
 // Returns the response of `handler` once its line is written. The line is written even if the

@@ -8,8 +8,13 @@ namespace narad::api {
 
 class Rehearsal final : public metastore::Proposer {
  public:
-  Rehearsal(Env& env, metastore::ViewPtr start)
-      : env_(env), view_(std::move(start)), changed_(env) {}
+  // With `has_store`, a topic can be tiered, because the first such topic registers the node's
+  // object store.
+  Rehearsal(Env& env, const metastore::ViewPtr& start, bool has_store) : env_(env), changed_(env) {
+    auto copy = std::make_shared<metastore::State>(*start);
+    if (copy->store_id == 0 && has_store) copy->store_id = 1;
+    view_ = std::move(copy);
+  }
 
   Task<Result<metastore::CommandResult>> propose(metastore::Command command) override {
     co_await yield(env_);  // a file may have many thousands of topics

@@ -135,6 +135,9 @@ class Queues {
   // within a few seconds.
   virtual Task<ExpiringReport> expiring(metastore::TopicRowPtr topic,
                                         std::int64_t retention_ms) = 0;
+  // Waits up to a second for the ingress WALs of all nodes to dispatch their messages of the topic.
+  // Counts those that are left, and names each WAL that has any, or may have, as an obstacle.
+  virtual Task<PurgeReport> undispatched(metastore::TopicRowPtr topic) = 0;
   // Lists up to `most` keys within a few seconds. REQUIRES: the topic is fair.
   virtual Task<TopicKeys> keys(metastore::TopicRowPtr topic, std::uint32_t most,
                                KeyOrder order) = 0;

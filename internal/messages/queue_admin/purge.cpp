@@ -81,6 +81,10 @@ Task<messages::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono:
   co_return report;
 }
 
+Task<messages::PurgeReport> Service::undispatched(metastore::TopicRowPtr topic) {
+  co_return co_await empty_wals(topic->topic, kDryRunWalWait);
+}
+
 Task<messages::PurgeReport> Service::count_backlog(const Topic& topic) {
   messages::PurgeReport report;
   const auto stats = co_await uses_.broker.partial_partition_stats(topic.name, std::nullopt);

@@ -55,6 +55,7 @@ class Service final : public messages::Queues {
   Task<std::chrono::milliseconds> retention_needed(metastore::TopicRowPtr topic) override;
   Task<messages::ExpiringReport> expiring(metastore::TopicRowPtr topic,
                                           std::int64_t retention_ms) override;
+  Task<messages::PurgeReport> undispatched(metastore::TopicRowPtr topic) override;
   Task<messages::TopicKeys> keys(metastore::TopicRowPtr topic, std::uint32_t most,
                                  KeyOrder order) override;
   Task<Result<TopicBackupState>> backup_positions(std::string topic) override;

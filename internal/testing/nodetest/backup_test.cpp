@@ -116,7 +116,7 @@ class LiveBackup : public Stragglers {
   }
   void remove(std::initializer_list<const char*> names) {
     for (const char* name : names)
-      ASSERT_TRUE(call(http::Method::delete_, cat("/v1/topics/", name)));
+      ASSERT_TRUE(call(http::Method::delete_, cat("/v1/topics/", name, "?accept_loss=1")));
   }
   // The numbers at the start of the payloads.
   std::vector<int> backlog_of(const std::string& name) {

@@ -68,7 +68,7 @@ def create_with_valid_settings(family: Family, name: str, fixed: Json) -> Json:
 def recreate(family: Family) -> None:
     """Replaces the family's topics by new ones with the same names. No old message may appear in those."""
     for topic in reversed(family.topics):
-        family.send_with_retries("DELETE", topic.path)
+        family.send_with_retries("DELETE", f"{topic.path}?accept_loss=1")
         family.cluster.topic_paths.remove(topic.path)
     family.topics = []
     family.accepted = []
@@ -118,7 +118,7 @@ def detach_or_attach(family: Family) -> None:
     audit(family, parent)
     await_stable(family, child)
     if parent.child:
-        reply = family.send_with_retries("DELETE", f"{parent.path}/children/{child.name}")
+        reply = family.send_with_retries("DELETE", f"{parent.path}/children/{child.name}?accept_loss=1")
     else:
         reply = family.send_with_retries("POST", f"{parent.path}/children", {"child": child.name, "delay_ms": child["fanout_delay_ms"]})
     if reply.status not in (200, 204) and not reply.uncertain:
@@ -130,7 +130,7 @@ def detach_or_attach(family: Family) -> None:
 
 def change(family: Family, topic: Topic, patch: Json) -> None:
     """Changes settings, unless the broker refuses their combination."""
-    reply = family.send_with_retries("PATCH", topic.path, patch)
+    reply = family.send_with_retries("PATCH", f"{topic.path}?accept_loss=1", patch)
     if reply.status != 200:
         return
     parent = {"parent": topic["parent"]} if "parent" in topic.settings else {}  # a detached child still holds copies

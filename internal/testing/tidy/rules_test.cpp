@@ -346,6 +346,17 @@ TEST(FeatureLevels, GatesOfOldLevels_AreFoundOutsideTheReplay) {
   EXPECT_THAT(lines(check_feature_levels(tree)), ElementsAre(1, 2, 3, 4));
 }
 
+TEST(GuardedCalls, CallOfTheBrokerInARoute_IsFound) {
+  const std::string code =
+      "auto a = context.broker.delete_topic(name);\n"
+      "auto b = guard.delete_topic(name);\n"
+      "auto c = context_->broker.alter_topic(name, patch);\n";
+  const Tree tree{{"internal/frontend/api/a.cpp", code},
+                  {"internal/frontend/api/topics/loss_guard.cpp", code},
+                  {"internal/frontend/sqs/a.cpp", code}};
+  EXPECT_THAT(lines(check_guarded_calls(tree)), ElementsAre(1, 3));
+}
+
 TEST(Requirements, IdsInTestNames_AreHeldAgainstTheList) {
   Tree tree = {{"internal/a/a_test.cpp",
                 "TEST(Freeze, FRZ_1_arms_one_partition) {}\n"

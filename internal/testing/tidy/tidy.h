@@ -93,6 +93,8 @@ Findings check_words(const Tree& tree);
 // Outside tests and the replay's rules, no code compares a feature level with a number, or names a
 // level that every served cluster has.
 Findings check_feature_levels(const Tree& tree);
+// The routes of the HTTP API change, delete and detach topics only through LossGuard.
+Findings check_guarded_calls(const Tree& tree);
 // Every directory with sources has a README.md of at most a screen.
 Findings check_readmes(const Tree& tree);
 // Test names are Subject_Situation_Outcome with at most three requirement ids. No test is disabled.

@@ -110,6 +110,7 @@ TEST(Repository, Words_AreFinished) { EXPECT_EQ(to_text(check_words(tree())), ""
 TEST(Repository, FeatureLevels_HaveNoOldGates) {
   EXPECT_EQ(to_text(check_feature_levels(tree())), "");
 }
+TEST(Repository, Routes_UseTheLossGuard) { EXPECT_EQ(to_text(check_guarded_calls(tree())), ""); }
 TEST(Repository, Directories_HaveReadmes) { EXPECT_EQ(to_text(check_readmes(tree())), ""); }
 TEST(Repository, Tests_AreNamedAsSentences) { EXPECT_EQ(to_text(check_test_names(tree())), ""); }
 

@@ -3,6 +3,8 @@
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/rehearsal.h"
 #include "internal/frontend/api/status.h"
+#include "internal/frontend/api/topics/loss_count.h"
+#include "internal/frontend/api/topics/loss_guard.h"
 #include "pkg/base/words.h"
 #include "pkg/env/blocking.h"
 #include "pkg/http/query.h"
@@ -32,18 +34,27 @@ http::Response import_response(const ImportReport& report, bool dry_run) {
   return http::json_response(200, w.end_object().take() + '\n');
 }
 
+// A dry run reports the losses, and any other import must pass the guard. The arguments outlive the
+// task.
 Task<Result<ImportReport>> rehearse_import(Context& context, security::Caller caller,
-                                           const Definitions& wanted, bool dry_run,
-                                           bool only_paused) {
-  auto start = std::make_shared<metastore::State>(*context.broker.view());
-  // The first tiered topic registers the node's store.
-  if (start->store_id == 0 && context.options.has_store) start->store_id = 1;
-  Rehearsal rehearsal(context.env, std::move(start));
-  Importer importer(context, std::move(caller), &rehearsal);
+                                           LossGuard& guard, const Definitions& wanted,
+                                           bool dry_run, bool only_paused) {
+  const metastore::ViewPtr before = context.broker.view();
+  Rehearsal rehearsal(context.env, before, context.options.has_store);
+  Importer importer(context, std::move(caller), guard, &rehearsal);
   importer.change_only_paused(only_paused);
-  if (dry_run) importer.count_expiring(Deadline::after(context.env, kImportTimeMax));
   NARAD_CO_TRY(co_await importer.run(wanted, std::nullopt));
-  co_return importer.report();
+  ImportReport report = importer.report();
+  if (!dry_run) {
+    NARAD_CO_TRY(co_await guard.check_whole_request(before, rehearsal.view()));
+    co_return report;
+  }
+  const std::vector<TopicLoss> losses = co_await count_losses(context, before, rehearsal.view());
+  for (const TopicLoss& loss : losses) {
+    for (const std::string& warning : loss.report.warnings)
+      report.warnings.push_back(cat("topic ", loss.topic, ": ", warning));
+  }
+  co_return report;
 }
 
 }  // namespace
@@ -70,7 +81,8 @@ Task<http::Response> export_definitions(Context& context, http::Request request)
 Task<http::Response> import_definitions(Context& context, http::Request request) {
   const Call& call = call_of(request);
   const auto refused = [&](const Error& error) {
-    if (error.has(reasons::kTopicProtected)) return fail(context.env.log, "import", error);
+    if (error.has(reasons::kTopicProtected) || error.has(reasons::kLossNotAccepted))
+      return fail(context.env.log, "import", error);
     const Errc code = error.code() == Errc::forbidden ? Errc::forbidden : Errc::invalid_argument;
     return fail(context.env.log, "import",
                 Error(code, cat(error.text(), "; nothing was changed"))
@@ -80,6 +92,8 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
   if (!dry_run) co_return refused(dry_run.error());
   const Result<bool> only_paused = parse_switch(http::Query(request.query()), "only_paused");
   if (!only_paused) co_return refused(only_paused.error());
+  Result<LossGuard> guard = LossGuard::of(context, request);
+  if (!guard) co_return refused(guard.error());
   call.target = dry_run.value() ? "definitions (dry run)" : "definitions";
   auto job = [text = std::move(request.body)] { return decode_definitions(text); };
   Result<Definitions> wanted = co_await blocking(context.env, "read definitions", std::move(job));
@@ -88,13 +102,12 @@ Task<http::Response> import_definitions(Context& context, http::Request request)
     co_return fail(context.env.log, "import", current.error());
   co_await drop_unusable_attributes(context, wanted.value());
   const Result<ImportReport> rehearsed = co_await rehearse_import(
-      context, call.caller, wanted.value(), dry_run.value(), only_paused.value());
+      context, call.caller, guard.value(), wanted.value(), dry_run.value(), only_paused.value());
   if (!rehearsed) co_return refused(rehearsed.error());
   if (dry_run.value()) co_return import_response(rehearsed.value(), true);
 
-  Importer importer(context, call.caller, nullptr);
+  Importer importer(context, call.caller, guard.value(), nullptr);
   importer.change_only_paused(only_paused.value());
-  importer.count_expiring(std::nullopt);
   const Result<void> done =
       co_await importer.run(wanted.value(), Deadline::after(context.env, kImportTimeMax));
   const std::string made = counted(importer.report().changes.size(), "change");

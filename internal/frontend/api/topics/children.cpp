@@ -3,6 +3,7 @@
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/topics/fanout.h"
+#include "internal/frontend/api/topics/loss_guard.h"
 #include "internal/frontend/api/topics/retry_settings.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "pkg/base/text.h"
@@ -108,7 +109,9 @@ Task<http::Response> detach_child(Context& context, http::Request request) {
     co_return forbidden(cat("user ", security::name_of(call.caller), " owns neither ", parent,
                             " nor ", child, ", and has no admin grant"));
   }
-  const auto detached = co_await context.broker.detach_child(parent, child);
+  Result<LossGuard> guard = LossGuard::of(context, request);
+  if (!guard) co_return fail(context.env.log, kOp, guard.error());
+  const auto detached = co_await guard.value().detach_child(parent, child);
   if (!detached) co_return fail_write(context, call, kOp, detached.error());
   co_return http::empty_response(204);
 }

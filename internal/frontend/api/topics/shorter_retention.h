@@ -1,6 +1,6 @@
 #pragma once
-// Reports what a shorter retention deletes, for a change of a topic and for an import. Runs on the
-// node's event loop.
+// Reports what a shorter retention deletes from a topic's own backlog. Runs on the node's
+// event loop.
 #include <cstdint>
 #include <optional>
 

@@ -7,10 +7,11 @@
 #include "internal/frontend/api/rehearsal.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/frontend/api/topics/loss_count.h"
+#include "internal/frontend/api/topics/loss_guard.h"
 #include "internal/frontend/api/topics/retry_settings.h"
 #include "internal/frontend/api/topics/schema_routes.h"
 #include "internal/frontend/api/topics/settings.h"
-#include "internal/frontend/api/topics/shorter_retention.h"
 #include "internal/frontend/api/topics/topic_json.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
@@ -36,14 +37,11 @@ Result<void> check_new_topic(const metastore::State& state, const std::string& n
 }
 
 // Applies the settings of a change.
-Task<Result<ChangeReport>> change_settings(Context& context, const Call& call,
-                                           metastore::TopicRowPtr old,
-                                           metastore::TopicPatch patch) {
-  const std::string& name = old->topic.name;
+Task<Result<ChangeReport>> change_settings(Context& context, const Call& call, LossGuard& guard,
+                                           std::string name, metastore::TopicPatch patch) {
   const std::optional<bool> paused = patch.paused;
   if (paused) call.target = cat(name, *paused ? " (pause)" : " (resume)");
-  ChangeReport report = co_await report_retention(context, old, patch.retention_ms, false);
-  NARAD_CO_TRY(co_await context.broker.alter_topic(name, std::move(patch)));
+  NARAD_CO_TRY(ChangeReport report, co_await guard.alter_topic(name, std::move(patch)));
   // After the response, no node that has confirmed the pause grants a lease.
   if (!paused) co_return report;
   const std::vector<std::string> unconfirmed = co_await context.admin.await_members();
@@ -54,22 +52,24 @@ Task<Result<ChangeReport>> change_settings(Context& context, const Call& call,
   co_return report;
 }
 
-// Tries a change on a copy of the metadata, and returns the topic after it. The arguments outlive
-// the task.
-Task<Result<Topic>> rehearse_change(Context& context, const std::string& name,
-                                    const TopicChange& change,
-                                    const std::optional<NewSchema>& schema) {
+struct RehearsedChange {
+  metastore::ViewPtr before, after;
+  Topic topic;  // after the change
+};
+
+// Tries a change on a copy of the metadata. The arguments outlive the task.
+Task<Result<RehearsedChange>> rehearse_change(Context& context, const std::string& name,
+                                              const TopicChange& change,
+                                              const std::optional<NewSchema>& schema) {
   NARAD_CO_TRY(co_await context.broker.catch_up());
-  auto start = std::make_shared<metastore::State>(*context.broker.view());
-  // The first tiered topic registers the node's object store.
-  if (start->store_id == 0 && context.options.has_store) start->store_id = 1;
-  Rehearsal rehearsal(context.env, std::move(start));
+  const metastore::ViewPtr before = context.broker.view();
+  Rehearsal rehearsal(context.env, before, context.options.has_store);
   NARAD_CO_TRY(co_await metastore::alter_topic(rehearsal, name, change.settings));
   NARAD_CO_TRY(Topic changed, co_await metastore::alter_topic(rehearsal, name, change.growth));
   if (schema) {
     NARAD_CO_TRY(co_await check_next_schema(context, rehearsal.view()->topics.get(name), *schema));
   }
-  co_return changed;
+  co_return RehearsedChange{before, rehearsal.view(), std::move(changed)};
 }
 
 // A change of several steps is rehearsed, so that a refusal changes nothing.
@@ -90,24 +90,28 @@ void add_surprises(ChangeReport& report, const Topic& before, const Topic& after
 
 Task<http::Response> preview_change(Context& context, metastore::TopicRowPtr old,
                                     TopicChange change, std::optional<NewSchema> schema) {
-  const Result<Topic> changed = co_await rehearse_change(context, old->topic.name, change, schema);
+  const auto changed = co_await rehearse_change(context, old->topic.name, change, schema);
   if (!changed) co_return fail(context.env.log, "alter topic", changed.error());
-  ChangeReport report = co_await report_retention(context, old, change.settings.retention_ms, true);
+  const RehearsedChange& rehearsed = changed.value();
+  std::vector<TopicLoss> losses = co_await count_losses(context, rehearsed.before, rehearsed.after);
+  ChangeReport report = losses.empty() ? ChangeReport() : std::move(losses.front().report);
   report.dry_run = true;
-  add_surprises(report, old->topic, changed.value(), change);
-  co_return http::json_response(200, topic_body(changed.value(), report));
+  add_surprises(report, old->topic, rehearsed.topic, change);
+  co_return http::json_response(200, topic_body(rehearsed.topic, report));
 }
 
 // Applies the steps of a change in order. After the rehearsal, only another request or a failure
 // stops one, and the earlier ones then stay applied.
-Task<http::Response> apply_change(Context& context, const Call& call, metastore::TopicRowPtr old,
-                                  TopicChange change, std::optional<NewSchema> schema) {
+Task<http::Response> apply_change(Context& context, const Call& call, LossGuard guard,
+                                  metastore::TopicRowPtr old, TopicChange change,
+                                  std::optional<NewSchema> schema) {
   const std::string& name = old->topic.name;
   Result<ChangeReport> report = ChangeReport();
-  if (change.has_settings()) report = co_await change_settings(context, call, old, change.settings);
+  if (change.has_settings())
+    report = co_await change_settings(context, call, guard, name, change.settings);
   if (!report) co_return fail_write(context, call, "alter topic", report.error());
   if (change.growth.partitions) {
-    auto altered = co_await context.broker.alter_topic(name, change.growth);
+    auto altered = co_await guard.alter_topic(name, change.growth);
     if (!altered) {
       co_return with_applied_steps(fail_write(context, call, "alter topic", altered.error()),
                                    change.has_settings(), false);
@@ -243,6 +247,8 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   const Result<bool> dry_run = parse_switch(http::Query(request.query()), "dry_run");
   if (!dry_run) co_return fail(context.env.log, "alter topic", dry_run.error());
   if (dry_run.value()) call.target = cat(name, " (dry run)");
+  const Result<LossGuard> guard = LossGuard::of(context, request);
+  if (!guard) co_return fail(context.env.log, "alter topic", guard.error());
   auto parsed = parse_change(std::move(request.body), context.options);
   if (!parsed) co_return fail(context.env.log, "alter topic", parsed.error());
   TopicChange change = std::move(parsed.value());
@@ -299,15 +305,18 @@ Task<http::Response> change_topic(Context& context, http::Request request) {
   if (dry_run.value())
     co_return co_await preview_change(context, old, std::move(change), std::move(schema));
   if (needs_rehearsal(context, change)) {
-    const Result<Topic> possible = co_await rehearse_change(context, name, change, schema);
+    const auto possible = co_await rehearse_change(context, name, change, schema);
     if (!possible) co_return fail_write(context, call, "alter topic", possible.error());
   }
-  co_return co_await apply_change(context, call, old, std::move(change), std::move(schema));
+  co_return co_await apply_change(context, call, guard.value(), old, std::move(change),
+                                  std::move(schema));
 }
 
 Task<http::Response> delete_topic(Context& context, http::Request request) {
   const std::string name(request.match.param("topic"));
-  auto deleted = co_await context.broker.delete_topic(name);
+  Result<LossGuard> guard = LossGuard::of(context, request);
+  if (!guard) co_return fail(context.env.log, "delete topic", guard.error());
+  auto deleted = co_await guard.value().delete_topic(name);
   if (!deleted) co_return fail_write(context, call_of(request), "delete topic", deleted.error());
   co_return http::empty_response(204);
 }

@@ -4,6 +4,7 @@ import {confirm} from './dialog.js';
 import {h} from './dom.js';
 import {field, invalid, textInput, textOf} from './form.js';
 import {counted} from './format.js';
+import {LossConsent} from './loss.js';
 import {relations} from './marks.js';
 import {showOutcome} from './outcome.js';
 import {patternsOf} from './rights.js';
@@ -94,44 +95,17 @@ export function createTopic({user, sources}) {
   });
 }
 
-/**
- * Returns the warnings of a change under which unsettled messages expire, or may. Otherwise it returns none.
- * @param {string} name
- * @param {Record<string, unknown>} changes
- * @returns {Promise<string[]>}
- */
-async function expiryWarnings(name, changes) {
-  if (!changes.reset_retention && !(Number(changes.retention_ms) > 0)) return [];
-  try {
-    const {expiring, warnings} = (await request('PATCH', `${topicPath(name)}?dry_run=true`, changes)).data;
-    return expiring && (expiring.messages > 0 || !expiring.complete) ? warnings : [];
-  } catch (error) {
-    const {status, message} = /** @type {import('./api.js').ApiError} */ (error);
-    // The change itself would be refused too.
-    if (status >= 400 && status < 500) throw error;
-    return [`unsettled messages may expire, and could not be counted: ${message}`];
-  }
-}
-
 /** @param {WhoAmI} user @param {Queue} queue @param {Report} report */
 export function editSettings(user, queue, report) {
   const {name} = queue.topic;
   const settings = new SettingsForm(user, queue);
   const fields = settings.fields();
-  // A confirmation holds only for the retention that was counted.
-  const loss = {retention: '', warnings: /** @type {string[]} */ ([])};
-  const body = () => h('div', {class: 'stack'}, fields, loss.warnings.length > 0 && h('div', {key: loss.retention, class: 'stack'},
-    loss.warnings.map(warning => note('warn', `${warning[0].toUpperCase()}${warning.slice(1)}.`)),
-    h('label', {class: 'choice'}, h('input', {type: 'checkbox', name: 'expire'}), 'Let these messages expire')));
+  const loss = new LossConsent();
+  const body = () => h('div', {class: 'stack'}, fields, loss.fields());
   confirm({title: `Settings of ${name}`, verb: 'Save', check: 'the settings', wide: true, body}, async form => {
     const changes = settings.changes(form);
     if (Object.keys(changes).length === 0) return report('plain', 'No setting was changed.');
-    const retention = String(changes.reset_retention || changes.retention_ms);
-    if (!form.has('expire') || retention !== loss.retention) {
-      Object.assign(loss, {retention, warnings: await expiryWarnings(name, changes)});
-      if (loss.warnings.length > 0) throw invalid('confirm that unsettled messages may expire, or choose a longer retention');
-    }
-    const {data} = await request('PATCH', topicPath(name), changes);
+    const {data} = await loss.request(form, 'PATCH', topicPath(name), changes);
     report('good', 'Saved the settings.', data.warnings);
   });
 }
@@ -160,9 +134,11 @@ export function deleteTopic({sources}, queue) {
     Boolean(queue.topic.parent) && note('warn', 'The messages that its parent has not copied to it yet are given up too.'),
     deadLettersOf.length > 0 && note('warn', 'New dead letters will wait in their topics until those name another dead-letter topic.'),
     field('Type the name of the topic to confirm', '', textInput('name', {required: true, autofocus: true})));
-  confirm({title: `Delete ${name}?`, verb: 'Delete topic', dangerous: true, check: 'the queues', body: () => fields}, async form => {
+  const loss = new LossConsent();
+  const body = () => h('div', {class: 'stack'}, fields, loss.fields());
+  confirm({title: `Delete ${name}?`, verb: 'Delete topic', dangerous: true, check: 'the queues', body}, async form => {
     if (textOf(form, 'name') !== name) throw invalid(`the name is not ${name}`);
-    await request('DELETE', topicPath(name));
+    await loss.request(form, 'DELETE', topicPath(name));
     refreshTopics(sources);
     go('queues');
     showOutcome('good', `Deleted ${name}.`);

@@ -232,10 +232,10 @@ function addConsoleSteps(helpers) {
     await fill({dead_letter_topic: 'mail-dead', partitions: '4', redelivery_backoff_ms: '1.1'});
     await browser.click('dialog [name=retention_ms]');
     await browser.press('2');
-    await refused('Save', /^Nothing was changed: confirm that unsettled messages may expire/);
+    await refused('Save', /^Nothing was changed: confirm that unsettled messages may be given up/);
     await browser.shows('dialog[open]', '2 unsettled messages would expire under the shorter retention');
     assert.equal((await api('GET', 'mail')).retention_ms, 0);
-    await browser.click('dialog [name=expire]');
+    await browser.click('dialog [name=accept_loss]');
     await save('edit');
     await confirm('Save');
     await browser.shows('#outcome', /Saved the settings\. 2 unsettled messages will expire .* may need a retention of up to/);
@@ -255,8 +255,8 @@ function addConsoleSteps(helpers) {
     await browser.shows('#settings', /Retention 20 d/);
     await browser.click('#settings button', 'Edit settings…');
     await fill({retention_ms: ''});
-    await refused('Save', /confirm that unsettled messages may expire/);
-    await browser.click('dialog [name=expire]');
+    await refused('Save', /confirm that unsettled messages may be given up/);
+    await browser.click('dialog [name=accept_loss]');
     await confirm('Save');
     await browser.shows('#settings', /Retention 7 d/);
   });
@@ -266,6 +266,11 @@ function addConsoleSteps(helpers) {
       await browser.click('#settings button', 'Edit settings…');
       await fill(values);
       await browser.click('dialog [name=fanout_only]');
+      if (!(await api('GET', 'mail')).fanout_only) {
+        await refused('Save', /confirm that unsettled messages may be given up/);
+        await browser.shows('dialog[open]', /with fanout_only, up to \d+ unsettled messages/);
+        await browser.click('dialog [name=accept_loss]');
+      }
       await confirm('Save');
       await browser.shows('#settings', shown);
     };
@@ -274,7 +279,7 @@ function addConsoleSteps(helpers) {
     await edit({max_backlog_messages: ''}, /Keep settled messages 0 ms .* Backlog limit none .* Size limit 1\.5 GiB .* Fan-out only no/);
     await edit({keep_acked_ms_mode: 'retention', max_size_bytes: ''}, /Keep settled messages as the retention .* Size limit none/);
     await edit({keep_acked_ms_mode: ''}, /Keep settled messages off .* Fan-out only no/);
-  });
+  }, /topics\/mail .* 409 /);
 
   step('a limit for each key makes a topic fair, which then shows its busiest keys', async () => {
     await cluster.call('POST', '/v1/topics', {name: 'tenants', partitions: 3, replication_factor: 3, visibility_timeout_ms: 600000});

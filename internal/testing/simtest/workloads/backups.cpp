@@ -112,7 +112,8 @@ Task<Result<std::string>> Family::send_for_backup(Backup& run, backup::Request r
   }
   Request sent{std::string(to_string(request.method)), request.target, std::move(request.body)};
   const Reply reply = co_await client_.once(std::move(sent));
-  if (meets_temporary) (void)co_await client_.insist({"DELETE", "/v1/topics/" + run.temporary});
+  if (meets_temporary)
+    (void)co_await client_.insist({"DELETE", cat("/v1/topics/", run.temporary, "?accept_loss=1")});
   co_return result_of(reply);
 }
 
@@ -311,7 +312,8 @@ Task<void> Family::back_up(Queue&) {
   co_await take_backup(run);
   if (co_await restore_backup(run)) co_await judge_restored(run);
   for (auto queue = queues_.rbegin(); queue != queues_.rend(); ++queue)
-    (void)co_await client_.insist({"DELETE", cat("/v1/topics/", run.prefix, queue->name())});
+    (void)co_await client_.insist(
+        {"DELETE", cat("/v1/topics/", run.prefix, queue->name(), "?accept_loss=1")});
 }
 
 }  // namespace narad::simtest::swarm
