@@ -251,8 +251,7 @@ constexpr Meaning kMeanings[] = {
     {"security.access_key_secret_file",
      "File that holds the secret from which the secrets of access keys are derived, instead of "
      "NARAD_ACCESS_KEY_SECRET. It must be the same on every node. Without it, a single node "
-     "generates "
-     "one in its data directory, and a cluster creates no access key."},
+     "generates one in its data directory, and a cluster creates no access key."},
     {"security.cluster_tls_cert_file",
      "PEM certificate chain for TLS between nodes. Set all three cluster_tls files or none."},
     {"security.cluster_tls_key_file", "PEM private key for security.cluster_tls_cert_file."},
