@@ -13,7 +13,8 @@ AuditedWrite::AuditedWrite(const http::Request& request, std::string_view action
   event.remote = to_string(*request.peer);
   event.action = action;
   if (!request.match.route->params.empty()) event.target = request.match.values[0];
-  accepts_loss = parse_switch(http::Query(request.query()), "accept_loss").value_or(false);
+  const Result<bool> accepted = parse_switch(http::Query(request.query()), "accept_loss");
+  accepts_loss = accepted && accepted.value();
 }
 
 Task<http::Response> audited(Context& context, AuditedWrite write, Task<http::Response> handler) {
