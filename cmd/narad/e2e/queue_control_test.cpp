@@ -202,13 +202,22 @@ TEST_F(ShorterRetention, QuestionOfTopicRm_HasTheCountAndTheServer) {
                             " and all its messages, including 2 unsettled messages? [y/N]")));
 }
 
+TEST_F(ShorterRetention, QuestionOfTopicRm_CountsWhatAChildHasYetToGet) {
+  admin_.does({"topic", "add", "later", "--parent", "jobs", "--delay", "1h"});
+  EXPECT_THAT(answering("n", "topic rm later"), HasSubstr("0 unsettled messages? [y/N]"));
+  admin_.does({"pub", "jobs", "3"});
+  EXPECT_TRUE(soon([&] {
+    return answering("n", "topic rm later")
+               .find(", and 1 that its parent has not copied to it yet? [y/N]") !=
+           std::string::npos;
+  }));
+}
+
 TEST_F(ShorterRetention, EndOfALink_AsksWithWhatTheChildHasYetToGet) {
   admin_.does({"topic", "add", "later", "--parent", "jobs", "--delay", "1h"});
   admin_.does({"pub", "jobs", "3"});
-  EXPECT_THAT(answering("n", "topic rm later"),
-              HasSubstr(", and any that its parent has not copied to it yet? [y/N]"));
   const auto counts = HasSubstr("later would never get the 1 message");
-  EXPECT_THAT(answering("'y\nn'", "topic rm later"), counts);
+  EXPECT_THAT(answering("'y\nn'", "topic rm jobs"), counts);
   EXPECT_THAT(answering("n", "topic detach jobs later"), counts);
   EXPECT_THAT(admin_.does({"topic", "children", "jobs"}), HasSubstr("later"));
   EXPECT_THAT(answering("y", "topic detach jobs later"), counts);

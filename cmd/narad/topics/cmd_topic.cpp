@@ -569,8 +569,8 @@ CommandSpec topic_group() {
        .details = "Before it asks for confirmation, the command names the topic's children, its "
                   "parent if it is a replica topic, and the topics that send their dead letters to "
                   "it. The question names the server, and counts the unsettled messages.\n\n"
-                  "If a link ends while the child still lacks messages, a second question counts "
-                  "those. Without a terminal, that needs --yes.",
+                  "If one of its children still lacks messages, a second question counts those. "
+                  "Without a terminal, that needs --yes.",
        .flags = {kYes, kForceAsYes},
        .connects = true,
        .run = topic_rm},

@@ -81,6 +81,13 @@ Task<std::string> dependants_note(Client& client, std::string topic) {
   co_return note;
 }
 
+Task<Result<std::uint64_t>> uncopied_messages(Client& client, std::string parent,
+                                              std::string child) {
+  NARAD_CO_TRY(const auto children, co_await client.children(std::move(parent)));
+  const auto found = std::ranges::find(children, child, &client::ChildInfo::name);
+  co_return found == children.end() ? 0 : found->lag_messages;
+}
+
 Task<std::string> redrive_copies_note(Client& client, std::string from, std::string to) {
   const auto topics = co_await client.all_topics();
   if (!topics) co_return "";

@@ -8,6 +8,9 @@
 namespace narad::cli {
 
 std::string retention_text(std::int64_t ms);
+// Returns how many messages `parent` has yet to copy to `child`; 0 if that is not its child.
+Task<Result<std::uint64_t>> uncopied_messages(Client& client, std::string parent,
+                                              std::string child);
 
 // Says that a new replica, given as its JSON, lacks the messages that its parent already had.
 std::string late_replica_note(std::string replica_json);

@@ -1,5 +1,6 @@
 #include "cmd/narad/topics/loss_questions.h"
 
+#include "cmd/narad/topics/fanout_notes.h"
 #include "cmd/narad/topics/queue_view.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -27,6 +28,15 @@ Unsettled unsettled_in(const Result<client::TopicInfo>& topic) {
   return all;
 }
 
+// Returns the words for the messages that a child has still to get from its parent, if any.
+Task<std::string> uncopied_text(Session& s, client::TopicInfo child) {
+  if (child.parent.empty()) co_return "";
+  const auto lag = co_await uncopied_messages(s.client, child.parent, child.name);
+  if (!lag) co_return ", and any that its parent has not copied to it yet";
+  if (lag.value() == 0) co_return "";
+  co_return cat(", and ", lag.value(), " that its parent has not copied to it yet");
+}
+
 }  // namespace
 
 Task<Result<client::Answer>> dry_run_edit(Session& s, std::string target, std::string body) {
@@ -50,10 +60,10 @@ Task<std::string> deletion_question(Session& s) {
   const std::string& name = s.args.operand(0);
   const auto topic = co_await s.client.topic(name);
   const bool missing = !topic && topic.error().code() == Errc::not_found;
-  const bool is_child = topic && !topic.value().parent.empty();
+  const std::string uncopied = topic ? co_await uncopied_text(s, topic.value()) : "";
   co_return cat("delete topic ", name, " on ", s.login.server, " and all its messages",
-                missing ? "" : cat(", including ", unsettled_in(topic).text()),
-                is_child ? ", and any that its parent has not copied to it yet" : "", "? [y/N] ");
+                missing ? "" : cat(", including ", unsettled_in(topic).text()), uncopied,
+                "? [y/N] ");
 }
 
 }  // namespace narad::cli

@@ -84,17 +84,24 @@ TEST_F(GuardedLoss, Import_IsRefusedBeforeItsFirstChange) {
   EXPECT_EQ(row_of(parent)->topic.retention_ms, 3'600'000);
 }
 
-TEST_F(GuardedLoss, EachEndOfALink_NeedsConsentWhileTheChildLacksMessages) {
+TEST_F(GuardedLoss, EndOfALink_NeedsConsentWhileARemainingChildLacksMessages) {
   const Topic later = create_child("later", 3'600'000);
   create_child("audit");
   accept(parent, 4);
-  for (const char* target : {"orders/children/later", "orders", "later"})
+  for (const char* target : {"orders/children/later", "orders"})
     expect_loss(ask(http::Method::delete_, cat("/v1/topics/", target)), 4);
   EXPECT_EQ(row_of(later)->topic.parent, "orders");
   c.sim.run_for(2s);
   EXPECT_TRUE(ask(http::Method::delete_, "/v1/topics/orders/children/audit"));
   EXPECT_TRUE(ask(http::Method::delete_, "/v1/topics/orders/children/later?accept_loss=true"));
   EXPECT_TRUE(ask(http::Method::delete_, "/v1/topics/orders")) << "that names its own backlog";
+}
+
+TEST_F(GuardedLoss, DeletionOfAChild_NeedsNoConsent) {
+  create_child("later", 3'600'000);
+  accept(parent, 4);
+  c.sim.run_for(2s);
+  EXPECT_TRUE(ask(http::Method::delete_, "/v1/topics/later"));
 }
 
 TEST_F(GuardedLoss, ShorterRetention_CountsOldMessagesThatAChildLacks) {

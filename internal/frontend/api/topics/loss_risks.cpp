@@ -26,9 +26,9 @@ std::vector<LossRisk> loss_risks(const metastore::State& before, const metastore
       risk.starts_fanout_only = changed->fanout_only && !row->topic.fanout_only;
     }
     for (const metastore::TopicRow* child : metastore::children_of(before, *row)) {
-      if (child->topic.replica) continue;
       const Topic* changed = same_topic_in(after, child->topic);
-      if (changed == nullptr || changed->attach_epoch != child->topic.attach_epoch) {
+      if (changed == nullptr || child->topic.replica) continue;
+      if (changed->attach_epoch != child->topic.attach_epoch) {
         risk.unlinked_children.push_back(child->topic.name);
       } else if (risk.retention_ms) {
         risk.remaining_children.push_back(child->topic.name);

@@ -21,8 +21,8 @@ struct LossRisk {
   std::vector<std::string> remaining_children = {};  // set only together with `retention_ms`
 };
 
-// Returns the topics that have a risk, by name. The deletion of a topic names its own backlog, so
-// only the links that it ends are risks.
+// Returns the topics that have a risk, by name. The deletion of a topic names its own backlog,
+// which includes what it has yet to get from a parent. So only the links to its children are risks.
 std::vector<LossRisk> loss_risks(const metastore::State& before, const metastore::State& after);
 
 // Returns false if the patch has no risk, whatever settings the topic has.
