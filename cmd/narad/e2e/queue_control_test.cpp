@@ -227,7 +227,7 @@ TEST_F(ShorterRetention, EndOfALink_AsksWithWhatTheChildHasYetToGet) {
 TEST_F(QueueControl, FlagsOfDiskSpace_ReachTheTopic) {
   ASSERT_NO_FATAL_FAILURE(start());
   EXPECT_THAT(admin_.does({"topic", "add", "t", "--keep-acked", "0", "--max-backlog", "5",
-                           "--max-size", "10GiB", "--fanout-only"}),
+                           "--max-size", "10GiB", "--fanout-only", "--retention", "7d"}),
               ::testing::AllOf(HasSubstr(R"("keep_acked_ms": 0)"), HasSubstr(R"(messages": 5)"),
                                HasSubstr("10737418240"), HasSubstr(R"("fanout_only": true)")));
   const auto keep = [&](const char* how) {
