@@ -49,7 +49,7 @@ class Spread {
         [&] {
           auto http = client(turn % 3);
           http->set_limit(3);
-          auto answer = http->request("PATCH", "/v1/topics/orders",
+          auto answer = http->request("PATCH", "/v1/topics/orders?accept_loss=true",
                                       cat("{\"retention_ms\":", 86'400'000 + turn, "}"));
           ++turn;
           return answer && answer->status == 200;

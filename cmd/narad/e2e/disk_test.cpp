@@ -91,7 +91,11 @@ TEST(FullDisk, NoByteIsFree_TheNodeRestartsAndAnOperatorCanAckAndDelete) {
   ASSERT_EQ(got->status, 200) << got->body;
   const std::string handle = url_encode(text_field(got->body, "receipt_handle"));
   EXPECT_EQ(http.post("/v1/topics/t/ack?receipt_handle=" + handle)->status, 204);
-  EXPECT_EQ(http.request("PATCH", "/v1/topics/t", R"({"retention_ms":3600000})")->status, 200);
+  // The ingress WAL cannot be opened without space, so its messages cannot be counted.
+  const std::string shorter = R"({"retention_ms":3600000})";
+  EXPECT_THAT(http.request("PATCH", "/v1/topics/t", shorter)->body,
+              ::testing::HasSubstr("its ingress WAL is not open"));
+  EXPECT_EQ(http.request("PATCH", "/v1/topics/t?accept_loss=true", shorter)->status, 200);
   EXPECT_EQ(http.request("DELETE", "/v1/topics/t")->status, 204);
   EXPECT_TRUE(soon([&] { return !std::filesystem::exists(dir / "disk/data/topics/t"); }));
 }

@@ -2,6 +2,7 @@
 #include "internal/frontend/api/gate.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/frontend/api/topics/loss_guard.h"
 #include "internal/frontend/api/users/user_changes.h"
 #include "internal/frontend/api/users/user_json.h"
 #include "internal/security/rights.h"
@@ -28,8 +29,8 @@ http::Response only_root(const security::Caller& caller) {
 
 // Makes the caller the maker of the user's dead-letter links, and adds them to `passed`.
 // The arguments outlive the task.
-Task<Result<void>> take_over_links(Context& context, const Call& call, const std::string& user,
-                                   DeadLetterLinks& passed) {
+Task<Result<void>> take_over_links(Context& context, const Call& call, LossGuard& guard,
+                                   const std::string& user, DeadLetterLinks& passed) {
   const std::vector<metastore::TopicRowPtr> sources =
       security::links_of(*context.broker.view(), user);
   for (const metastore::TopicRowPtr& listed : sources) {
@@ -42,8 +43,7 @@ Task<Result<void>> take_over_links(Context& context, const Call& call, const std
     metastore::TopicPatch patch;
     patch.retries.dead_letter_topic = source.dead_letter_topic;
     patch.retries.dead_letter_user = security::name_of(call.caller);
-    const Result<Topic> changed =
-        co_await context.broker.alter_topic(source.name, std::move(patch));
+    const auto changed = co_await guard.alter_topic(source.name, std::move(patch));
     if (!changed)
       co_return changed.error().with_context("taking over the dead-letter link of " + source.name);
     passed.emplace(source.name, source.dead_letter_topic);
@@ -85,6 +85,8 @@ Task<http::Response> delete_user(Context& context, http::Request request) {
   const Call& call = call_of(request);
   const security::Caller caller = call.caller;
   const std::string name(request.match.param("username"));
+  Result<LossGuard> guard = LossGuard::of(context, request);
+  if (!guard) co_return fail(context.env.log, "delete user", guard.error());
   DeadLetterLinks passed;
   for (int attempt = 1;; ++attempt) {
     const auto found = co_await user_to_change(context, name);
@@ -95,13 +97,13 @@ Task<http::Response> delete_user(Context& context, http::Request request) {
     if (security::name_of(caller) == name)
       co_return forbidden("users cannot delete their own account");
     // The links pass first, so that they never stop, and a failed request can be repeated.
-    if (auto taken = co_await take_over_links(context, call, name, passed); !taken)
+    if (auto taken = co_await take_over_links(context, call, guard.value(), name, passed); !taken)
       co_return fail_write(context, call, "delete user", taken.error());
     auto deleted = co_await context.security.delete_user(user);
     if (changed_meanwhile(deleted) && attempt < kTries) continue;
     if (!deleted) co_return fail_write(context, call, "delete user", deleted.error());
     // Only now is this node sure to know the links that were made before the deletion.
-    if (auto taken = co_await take_over_links(context, call, name, passed); !taken) {
+    if (auto taken = co_await take_over_links(context, call, guard.value(), name, passed); !taken) {
       const Error partly(Errc::unknown_outcome,
                          cat("the user was deleted, but ", taken.error().text(),
                              "; narad cluster doctor lists the links that have stopped"));
