@@ -538,6 +538,23 @@ CommandSpec topic_schema_command() {
           .run = topic_schema};
 }
 
+CommandSpec topic_rm_command() {
+  return {.name = "rm",
+          .operands = "NAME",
+          .operands_min = 1,
+          .operands_max = 1,
+          .summary = "Delete a topic and all its messages",
+          .details =
+              "Before it asks for confirmation, the command names the topic's children, its "
+              "parent if it is a replica topic, and the topics that send their dead letters to "
+              "it. The question names the server, and counts the unsettled messages.\n\n"
+              "If one of its children still lacks messages, a second question counts those. "
+              "Without a terminal, that needs --yes.",
+          .flags = {kYes, kForceAsYes},
+          .connects = true,
+          .run = topic_rm};
+}
+
 }  // namespace
 
 CommandSpec topic_group() {
@@ -561,19 +578,7 @@ CommandSpec topic_group() {
       topic_purge_command(),
       topic_discard_command(),
       topic_redrive_command(),
-      {.name = "rm",
-       .operands = "NAME",
-       .operands_min = 1,
-       .operands_max = 1,
-       .summary = "Delete a topic and all its messages",
-       .details = "Before it asks for confirmation, the command names the topic's children, its "
-                  "parent if it is a replica topic, and the topics that send their dead letters to "
-                  "it. The question names the server, and counts the unsettled messages.\n\n"
-                  "If one of its children still lacks messages, a second question counts those. "
-                  "Without a terminal, that needs --yes.",
-       .flags = {kYes, kForceAsYes},
-       .connects = true,
-       .run = topic_rm},
+      topic_rm_command(),
       {.name = "attach",
        .operands = "PARENT CHILD",
        .operands_min = 2,
