@@ -1,8 +1,8 @@
 #pragma once
 // OwnerCore makes the decisions of the owner of a replicated partition: what each follower is sent,
 // what its answer means, which records are committed, when commits wait, and which in-sync set is
-// proposed. Owner (owner.h) makes the calls and the writes, and reports their outcomes. Pure. See
-// docs/internals/replication.md.
+// proposed. The parts of Owner (owner/) make the calls and the writes, and report their outcomes.
+// Pure. See docs/internals/replication.md.
 //
 // After each event, call update() and carry out its result. Followers are named by their index,
 // which is fixed for an epoch. Methods that take such an index require an epoch.

@@ -34,7 +34,7 @@ class SteppedOwner : public ::testing::Test {
     return {.last_epoch = kEpoch, .end = at(end), .matched = true};
   }
 
-  // Does what Owner::update() does.
+  // Does what Commits::update() does.
   void update() {
     const OwnerCore::Update todo = core.update(row, 2, log, now);
     core.check_invariants();
