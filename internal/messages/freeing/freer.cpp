@@ -81,6 +81,14 @@ struct Freer::Visit {
     return frees() || lacks_attach_offsets() || plan.seal || plan.copied > Offset(0) ||
            plan.carry_below > Offset(0);
   }
+  // Returns the plan's obstacle. An operator knows a straggler by its first offset.
+  HeldSpace held() const {
+    HeldSpace space = plan.held;
+    if (!found.owned || space.by == HeldSpace::By::unreadable) return space;
+    if (const auto* stand_in = found.owned->log->stand_ins().with_own_offset(space.offset))
+      space.offset = stand_in->first;
+    return space;
+  }
 };
 
 Freer::Freer(Env& env, Uses uses)
@@ -246,13 +254,13 @@ std::uint64_t Freer::kept_bytes(const TopicPartition& id) const {
 const Measures& Freer::measures(const TopicPartition& id) const {
   static const Measures kNone;
   const Entry* entry = find_recent(id);
-  return entry != nullptr ? entry->measures : kNone;
+  return entry != nullptr ? entry->ownership.measures : kNone;
 }
 
 const SteadyAges& Freer::ages(const TopicPartition& id) const {
   static const SteadyAges kNone;
   const Entry* entry = find_recent(id);
-  return entry != nullptr ? entry->ages : kNone;
+  return entry != nullptr ? entry->ownership.ages : kNone;
 }
 
 // ---- one step ----------------------------------------------------------------------------------
@@ -264,7 +272,7 @@ Terms Freer::terms_for(const Topic& topic, const Entry& entry, Offset wanted) co
   terms.sealed_until = env_.clock.wall_millis().plus(-kSealInterval.count());
   terms.wanted = wanted;
   terms.carried_bytes = entry.carried_bytes;
-  return with_ages(terms, topic, entry.ages, env_.clock.boot());
+  return with_ages(terms, topic, entry.ownership.ages, env_.clock.boot());
 }
 
 std::uint64_t Freer::follow_shortages(const Topic& topic, const Assignment& row,
@@ -283,6 +291,32 @@ std::uint64_t Freer::follow_shortages(const Topic& topic, const Assignment& row,
                            members - std::min<std::size_t>(members, topic.min_in_sync), now);
 }
 
+bool Freer::follow_floor(Offset floor, Entry& entry) const {
+  const Nanos now = env_.clock.mono();
+  if (std::exchange(entry.floor, floor) != floor) entry.floor_since = now;
+  return now < entry.floor_since + kFloorRest;
+}
+
+void Freer::Entry::update(const Survey& found, const Assignment& row, Nanos boot_time) {
+  const LogFacts& log = found.log;
+  ownership.ages.note(log.segments, log.committed, boot_time);
+  if (found.owned)
+    ownership.copies_end = std::min(ownership.copies_end, found.owned->log->view()->hwm);
+  // A mark that is not stored is lost when the log closes, and only a check can find it again.
+  for (const Offset mark : found.marks) {
+    if (!found.owned || !found.owned->log->unmarked().contains(mark)) marks.insert(mark);
+  }
+  const std::pair basis(row.changed_at, log.copied_from);
+  if (std::exchange(examined_with, basis) != basis) examined = Offset(0);
+
+  const auto forget_freed = [&log](auto& by_offset) {
+    by_offset.erase(by_offset.begin(), by_offset.lower_bound(log.oldest()));
+  };
+  forget_freed(marks);
+  forget_freed(ownership.measures);
+  forget_freed(measure_after);
+}
+
 Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& entry, Offset wanted) {
   metastore::ViewPtr view = uses_.metastore.view();
   const Assignment* row = view->assignment(id.topic, id.partition);
@@ -290,65 +324,37 @@ Task<Result<Freer::Visit>> Freer::make_plan(const TopicPartition& id, Entry& ent
       row->owner_node != uses_.partitions.data().identity().node_id)
     co_return Error(Errc::not_owner, "the partition has another owner");
   const Topic& topic = view->topics.find(id.topic)->topic;
-  if (std::exchange(entry.owned_by_move, row->owned_by_move) != row->owned_by_move) {
-    entry.copies_end = kUnknownEnd;
-    entry.measures.clear();
-    entry.ages = {};
-  }
+  Ownership& ownership = entry.ownership;
+  if (ownership.by_move != row->owned_by_move) ownership = {row->owned_by_move};
+
   Terms terms = terms_for(topic, entry, wanted);
   NARAD_CO_TRY(Survey found, co_await survey(env_, uses_.partitions, view, id, terms));
+  entry.update(found, *row, env_.clock.boot());
   terms.room = std::min(found.available, follow_shortages(topic, *row, entry)) / 2;
-  terms.spare = found.spare;
   LogFacts& log = found.log;
-  entry.ages.note(log.segments, log.committed, env_.clock.boot());
-  // A mark that is not stored is lost when the log closes, and only a check can find it again.
-  for (const Offset mark : found.marks) {
-    if (!found.owned || !found.owned->log->unmarked().contains(mark)) entry.marks.insert(mark);
-  }
-  entry.marks.erase(entry.marks.begin(), entry.marks.lower_bound(log.oldest()));
-
-  const std::pair examined_with(row->changed_at, log.copied_from);
-  if (std::exchange(entry.examined_with, examined_with) != examined_with)
-    entry.examined = Offset(0);
-
-  entry.measures.erase(entry.measures.begin(), entry.measures.lower_bound(log.oldest()));
-  entry.measure_after.erase(entry.measure_after.begin(),
-                            entry.measure_after.lower_bound(log.oldest()));
-  log.measures = entry.measures;
-  if (found.owned) entry.copies_end = std::min(entry.copies_end, found.owned->log->view()->hwm);
+  log.measures = ownership.measures;
   if (row->remote.active()) {
     co_await add_objects(id, log);
-    if (topic.tiered() && row->remote.end < entry.copies_end) log.awaited_end = entry.copies_end;
+    if (topic.tiered() && row->remote.end < ownership.copies_end)
+      log.awaited_end = ownership.copies_end;
   }
-
-  if (std::exchange(entry.floor, floor_of(log)) != floor_of(log))
-    entry.floor_since = env_.clock.mono();
-  terms.floor_moves = terms.frees && env_.clock.mono() < entry.floor_since + kFloorRest;
+  terms.spare = found.spare;
+  terms.examined = entry.examined;
+  terms.floor_moves = follow_floor(floor_of(log), entry) && terms.frees;
   terms.is_redriven = terms.frees && is_redriven(topic, id.partition);
-  Plan planned = plan_freeing(log, terms);
+  terms.is_frozen = !row->target_node.empty() && row->freeze_armed;
+
+  Plan plan = plan_freeing(log, terms);
   // Freeing goes first, and its end brings another visit.
-  if (planned.free_below <= log.oldest() && !planned.to_measure.empty()) {
-    const bool measured = co_await measure(std::move(planned.to_measure), found, entry);
-    if (measured) planned = plan_freeing(log, terms);
+  if (plan.free_below <= log.oldest() && !plan.to_measure.empty()) {
+    const bool measured = co_await measure(std::move(plan.to_measure), found, entry);
+    if (measured) plan = plan_freeing(log, terms);
   }
   Visit visit{
-      id, std::move(view), topic, *row, std::move(found), std::move(planned), wanted > Offset(0)};
-  Plan& plan = visit.plan;
-  if (plan.copied <= entry.examined) plan.copied = Offset(0);
-  // The destination of a move may need finished work gone, but no new segment after the freeze.
-  if (!row->target_node.empty() && row->freeze_armed) {
-    plan.seal = false;
-    plan.carry_below = Offset(0);
-  }
+      id, std::move(view), topic, *row, std::move(found), std::move(plan), wanted > Offset(0)};
   schedule_next_visit(visit, terms, entry);
-  entry.held = plan.held;
-  // An operator knows a message by its own offset.
-  if (const auto& owned = visit.found.owned) {
-    if (const auto* stand_in = owned->log->stand_ins().with_own_offset(plan.held.offset);
-        stand_in != nullptr && plan.held.by != HeldSpace::By::unreadable)
-      entry.held.offset = stand_in->first;
-  }
-  entry.kept_bytes = plan.kept_bytes;
+  entry.held = visit.held();
+  entry.kept_bytes = visit.plan.kept_bytes;
   co_return visit;
 }
 
@@ -377,9 +383,9 @@ Task<bool> Freer::measure(std::vector<seglog::SegmentInfo> segments, Survey& fou
     // The estimate serves for a segment that cannot be read.
     const Nanos rest = pieces ? bytes * kMeasureRestPerByte : kFindingsLast;
     entry.measure_after[segment.base] = std::max(now + rest, measured_until_);
-    if (pieces) entry.measures[segment.base] = std::move(pieces).value();
+    if (pieces) entry.ownership.measures[segment.base] = std::move(pieces).value();
   }
-  found.log.measures = entry.measures;
+  found.log.measures = entry.ownership.measures;
   co_return count > 0;
 }
 
@@ -592,7 +598,7 @@ Task<Result<void>> Freer::write_stand_ins(const Visit& visit, Entry& entry) {
   std::vector<Offset> messages =
       messages_below(end, places, owned.log->stand_ins(), kStandInsOfStep);
   if (messages.empty()) co_return ok();
-  entry.copies_end = kUnknownEnd;  // a commit that fails may take effect too
+  entry.ownership.copies_end = kUnknownEnd;  // a commit that fails may take effect too
   const auto committed = co_await with_timeout(
       env_, kStandInsWait, owned.log->commit_stand_ins(std::move(messages), kStandInBytesOfStep));
   if (!committed)

@@ -48,7 +48,19 @@ class Freer {
     bool knows_stragglers = false;
     friend bool operator==(const Progress&, const Progress&) = default;
   };
+  // What holds only while this node owns the partition without a break.
+  struct Ownership {
+    RaftIndex by_move{0};
+    // No stand-in or carried copy lies beyond this offset. At first, and after a carry, it is
+    // unknown until the open partition shows where its log ends.
+    Offset copies_end = kUnknownEnd;
+    SteadyAges ages = {};
+    Measures measures = {};
+  };
   struct Entry {
+    // Adds what a survey has found, and drops what it shows to be out of date.
+    void update(const Survey& found, const Assignment& row, Nanos boot_time);
+
     Incarnation incarnation{0};
     RaftIndex topic_changed_at{0};
     bool selected = false;  // otherwise it is visited only on request
@@ -61,10 +73,7 @@ class Freer {
     std::uint64_t carried_bytes = 0;
     Offset floor{0};  // at the last visit, and since when
     Nanos floor_since{0};
-    // No stand-in or carried copy lies beyond it. After a carry, and in a new period of ownership,
-    // it is unknown until the open partition shows where its log ends.
-    Offset copies_end = kUnknownEnd;
-    RaftIndex owned_by_move{0};
+    Ownership ownership = {};
     // The unsettled records below `examined` are those that no child gets. That holds for one
     // version of the assignment and one LogFacts::copied_from.
     Offset examined{0};
@@ -73,8 +82,6 @@ class Freer {
     Offset checked_below{0};
     // The marks that visits have found. They stay here when an operator removes their files.
     std::set<Offset> marks = {};
-    SteadyAges ages = {};  // in this period of ownership
-    Measures measures = {};
     std::map<Offset, Nanos> measure_after = {};  // for each segment that has been measured
     HeldSpace held = {};
     std::uint64_t kept_bytes = 0;
@@ -96,6 +103,8 @@ class Freer {
   Task<Result<bool>> carry_out(Visit& visit, Entry& entry);
   Task<Result<Visit>> make_plan(const TopicPartition& id, Entry& entry, Offset wanted);
   Terms terms_for(const Topic& topic, const Entry& entry, Offset wanted) const;
+  // Returns whether the floor has changed lately, and notes when it does.
+  bool follow_floor(Offset floor, Entry& entry) const;
   // Returns room_on_followers(), and has the partition visited again when that may have changed.
   std::uint64_t follow_shortages(const Topic& topic, const Assignment& row, Entry& entry) const;
   Task<void> add_objects(TopicPartition id, LogFacts& log);

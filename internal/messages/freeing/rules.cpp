@@ -212,7 +212,7 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
   const Offset frontier = frontier_of(log);
   Plan plan{.floor = floor_of(log)};
   if (terms.fanout_only && log.slowest_child &&
-      log.slowest_child->next > std::max(frontier, log.copied_from))
+      log.slowest_child->next > std::max({frontier, log.copied_from, terms.examined}))
     plan.copied = log.slowest_child->next;
   const SegmentInfo& active = log.segments.back();
   std::size_t next = 0;  // the first segment that stays
@@ -234,6 +234,10 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
   if (plan.awaits_upload) {
     plan.free_below = plan.carry_below = Offset(0);
     plan.seal = active.base < log.awaited_end;
+  }
+  if (terms.is_frozen) {
+    plan.seal = false;
+    plan.carry_below = Offset(0);
   }
 
   for (std::size_t i = next; i < log.segments.size(); ++i) {

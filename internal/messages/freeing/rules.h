@@ -60,6 +60,10 @@ struct Terms {
   // Whether a redrive is passing through the log. It takes the oldest messages first, and could
   // not free them if they were at the end, so a copy does not help even if space is short.
   bool is_redriven = false;
+  // Whether a move has frozen the partition. Its destination may need finished work gone, but
+  // takes no new segment.
+  bool is_frozen = false;
+  Offset examined{0};                // no child gets the unsettled records below it
   std::uint64_t gain_min = 0;        // bytes that are worth a seal or a carry
   std::uint64_t carried_bytes = 0;   // of each record of the last carry
   std::uint64_t room = UINT64_MAX;   // by how many bytes a carry may fill a disk for a moment

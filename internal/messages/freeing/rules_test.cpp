@@ -171,6 +171,18 @@ TEST(FreeingRules, FanoutOnly_SettlesWhatEveryChildHasAndNothingWithoutOne) {
   log.copied_from = Offset(100);
   EXPECT_EQ(plan_freeing(log, terms).copied, Offset(250));
   EXPECT_EQ(plan_freeing(log, terms).free_below, Offset(0));
+  terms.examined = Offset(250);
+  EXPECT_EQ(plan_freeing(log, terms).copied, Offset(0));
+}
+
+TEST(FreeingRules, FrozenPartition_FreesButNeitherSealsNorCarries) {
+  Terms terms = kWithCarries;
+  ASSERT_TRUE(plan_freeing(acked_below(400), terms).seal);
+  ASSERT_GT(plan_freeing(all_acked_but(0, 100), terms).carry_below, Offset(0));
+  terms.is_frozen = true;
+  EXPECT_EQ(plan_freeing(acked_below(400), terms).free_below, Offset(300));
+  EXPECT_FALSE(plan_freeing(acked_below(400), terms).seal);
+  EXPECT_EQ(plan_freeing(all_acked_but(0, 100), terms).carry_below, Offset(0));
 }
 
 TEST(FreeingRules, Objects_GoEarlyOnlyWithALocalSegmentAndTakeNoLocalSpace) {
