@@ -42,7 +42,7 @@ Task<void> note_lost(error_code ec, Out out) {
   }
 }
 
-Task<bool> send(StreamHolder stream, Bytes bytes, Out out) {
+Task<bool> send_bytes(StreamHolder stream, Bytes bytes, Out out) {
   const error_code ec = co_await write_all(**stream, buffers_of(as_chars(bytes)));
   if (ec) co_await note_lost(ec, out);
   co_return !ec;
@@ -70,7 +70,7 @@ Task<void> refuse(StreamHolder stream, Refusal refusal, Out out) {
   out->end = End::refused_by_us;
   out->code = refusal.code;
   out->why = refusal.text;
-  if (co_await send(stream, wire::encode(refusal), out)) co_await linger(stream);
+  if (co_await send_bytes(stream, wire::encode(refusal), out)) co_await linger(stream);
 }
 
 // Refuses a peer that speaks another protocol. An HTTP client gets an HTTP response.
@@ -78,7 +78,7 @@ Task<void> refuse_foreign(StreamHolder stream, Bytes first, std::string why, Out
   out->end = End::foreign;
   out->why = why + guess_protocol(first);
   if (!looks_like_http_request(first)) {
-    if (co_await send(stream, wire::encode(Refusal{RefusalCode::malformed, why}), out))
+    if (co_await send_bytes(stream, wire::encode(Refusal{RefusalCode::malformed, why}), out))
       co_await linger(stream);
     co_return;
   }
@@ -87,7 +87,7 @@ Task<void> refuse_foreign(StreamHolder stream, Bytes first, std::string why, Out
   const std::string answer =
       cat("HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nContent-Length: ",
           kText.size(), "\r\nConnection: close\r\n\r\n", kText);
-  if (co_await send(stream, to_bytes(answer), out)) co_await linger(stream);
+  if (co_await send_bytes(stream, to_bytes(answer), out)) co_await linger(stream);
 }
 
 // Returns the next message, which must be of kind `due`. On failure it returns nullopt, records the
@@ -189,7 +189,7 @@ Task<void> client_handshake(Env& env, StreamHolder stream, HandshakeSide side, L
                             std::string meant, Out out) {
   out->self = side.self->identity();
   const Bytes hello = wire::encode(hello_of(out->self, lane, fresh_nonce(env)));
-  if (!co_await send(stream, hello, out)) co_return;
+  if (!co_await send_bytes(stream, hello, out)) co_return;
   auto theirs = co_await receive(stream, PreambleKind::hello, out);
   if (!theirs) co_return;
   if (!co_await take_hello(stream, *theirs, side.self, meant, out)) co_return;
@@ -201,7 +201,7 @@ Task<void> client_handshake(Env& env, StreamHolder stream, HandshakeSide side, L
   }
   out->step = "before its proof";
   const auto proof = wire::prove(side.secret, wire::ProofRole::caller, hello, theirs->bytes);
-  if (!co_await send(stream, wire::encode(proof), out)) co_return;
+  if (!co_await send_bytes(stream, wire::encode(proof), out)) co_return;
   auto answer = co_await receive(stream, PreambleKind::proof, out);
   if (!answer) co_return;
   const auto expected = wire::prove(side.secret, wire::ProofRole::called, hello, theirs->bytes);
@@ -217,7 +217,7 @@ Task<void> server_handshake(Env& env, StreamHolder stream, HandshakeSide side,
   if (!co_await take_hello(stream, *theirs, side.self, "", out)) co_return;
   out->step = "before its proof";
   const Bytes hello = wire::encode(hello_of(out->self, out->lane, fresh_nonce(env)));
-  if (!co_await send(stream, hello, out)) co_return;
+  if (!co_await send_bytes(stream, hello, out)) co_return;
   auto answer = co_await receive(stream, PreambleKind::proof, out);
   if (!answer) co_return;
   auto expected = wire::prove(side.secret, wire::ProofRole::caller, theirs->bytes, hello);
@@ -234,7 +234,7 @@ Task<void> server_handshake(Env& env, StreamHolder stream, HandshakeSide side,
     co_return;
   }
   const auto proof = wire::prove(side.secret, wire::ProofRole::called, theirs->bytes, hello);
-  if (!co_await send(stream, wire::encode(proof), out)) co_return;
+  if (!co_await send_bytes(stream, wire::encode(proof), out)) co_return;
   conclude(*side.self, *out);
 }
 

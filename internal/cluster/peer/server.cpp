@@ -9,6 +9,7 @@
 #include "internal/cluster/peer/handshake.h"
 #include "internal/cluster/peer/headers.h"
 #include "internal/cluster/peer/relay.h"
+#include "internal/cluster/peer/rpc.h"
 #include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
@@ -387,11 +388,19 @@ Server::Server(Env& env, ServerOptions options, const Self& self)
 
 Server::~Server() = default;
 
-void Server::route(std::string_view pattern, Lane lane, Handler handler, RouteOptions options) {
-  route(pattern, {lane}, std::move(handler), options);
+void Server::route(const Procedure& procedure, Handler handler) {
+  std::vector<Lane> lanes{procedure.lane};
+  if (procedure.other_lane) lanes.push_back(*procedure.other_lane);
+  if (procedure.otherwise) lanes.push_back(*procedure.otherwise);
+  route(cat(http::to_string(procedure.method), " ", procedure.path), lanes, std::move(handler),
+        procedure.options);
 }
 
-void Server::route(std::string_view pattern, std::initializer_list<Lane> lanes, Handler handler,
+void Server::route(std::string_view pattern, Lane lane, Handler handler, RouteOptions options) {
+  route(pattern, std::vector{lane}, std::move(handler), options);
+}
+
+void Server::route(std::string_view pattern, const std::vector<Lane>& lanes, Handler handler,
                    RouteOptions options) {
   NARAD_ASSERT(state_->listeners.empty(), "routes come before listen()");
   for (const Lane lane : lanes)

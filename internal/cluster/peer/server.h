@@ -4,7 +4,7 @@
 // Runs on one loop. The protocol is in docs/internals/peer-protocol.md.
 //
 //   Server server(env, options, self);
-//   server.route("POST /peer/v1/commit/{topic}", Lane::data, handler, {.body_bytes_max = …});
+//   serve(server, kSomeRpc, handler);  // rpc.h
 //   server.listen(endpoint);
 //
 // The server itself responds with:
@@ -15,7 +15,6 @@
 // - 503 once the caller's deadline has passed. The handler is cancelled (its co_await throws
 //   operation_aborted), unless the route sets runs_to_its_end.
 #include <functional>
-#include <initializer_list>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -29,6 +28,7 @@ namespace narad::peer {
 
 class AddressBook;
 class Peers;
+struct Procedure;
 
 using Handler = std::function<Task<http::Response>(Sender, http::Request)>;
 
@@ -80,10 +80,13 @@ class Server {
   Server(const Server&) = delete;
   ~Server();  // REQUIRES: stop() has ended, or the node was killed
 
-  // Pattern as in pkg/http/router.h. Parameters are in request.match. REQUIRES: before listen().
+  // Adds the procedure's route on each of its lanes. Parameters are in request.match.
+  // REQUIRES: before listen().
+  void route(const Procedure& procedure, Handler handler);
+  // The same for a pattern as in pkg/http/router.h.
   void route(std::string_view pattern, Lane lane, Handler handler, RouteOptions options = {});
   // The same on any of these lanes.
-  void route(std::string_view pattern, std::initializer_list<Lane> lanes, Handler handler,
+  void route(std::string_view pattern, const std::vector<Lane>& lanes, Handler handler,
              RouteOptions options = {});
 
   // ---- Routes between nodes. internal/cluster/links chooses them.
