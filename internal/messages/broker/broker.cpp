@@ -5,6 +5,7 @@
 #include <numeric>
 #include <utility>
 
+#include "internal/messages/broker/owner_calls.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -264,7 +265,7 @@ Task<Broker::Routed<std::optional<StoredRecord>>> Broker::replay_at_owner(Replay
     record = co_await local_.replay(std::move(id), request.incarnation, request.offset);
   } else {
     wire::ReplayCall call{std::move(id), request.incarnation, request.offset};
-    auto asked = remote_->replay(owner.value(), std::move(call));
+    auto asked = remote_->ask(owner.value(), rpc::kReplay, std::move(call));
     record = co_await failovers_.while_owner(std::move(asked), owner.value(), request.topic,
                                              request.partition, Errc::not_owner);
   }
@@ -469,8 +470,8 @@ Task<Result<CommitOutcome>> Broker::commit(TopicPartition partition, CommitBatch
     // A batch that the partition would store twice waits for as long as the owner works.
     const bool waits = PossibleDuplicates::is_stored_again(topic->topic, batch);
     auto call =
-        failovers_.while_owner(remote_->commit(owner, {partition, std::move(batch)},
-                                               waits ? OwnerWatch::kDeadline : usual_deadline),
+        failovers_.while_owner(remote_->ask(owner, rpc::kCommit, {partition, std::move(batch)},
+                                            waits ? OwnerWatch::kDeadline : usual_deadline),
                                owner, partition.topic, partition.partition, Errc::unreachable,
                                waits ? kLateResponseWait : Nanos(0));
     return waits ? owners_.while_working(std::move(call), owner) : std::move(call);

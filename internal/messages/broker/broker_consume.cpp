@@ -7,6 +7,7 @@
 
 #include "internal/core/model/disks/store_errors.h"
 #include "internal/messages/broker/broker.h"
+#include "internal/messages/broker/owner_calls.h"
 #include "pkg/base/text.h"
 
 namespace narad::broker {
@@ -452,7 +453,7 @@ Task<Result<Broker::Messages>> Broker::ask_owner(std::string owner, const Consum
 Task<void> Broker::probe_owner(std::string owner) {
   while (is_alive(owner)) {
     wire::WakeCall nothing;
-    const auto answer = co_await remote_->wake(owner, std::move(nothing));
+    const auto answer = co_await remote_->ask(owner, rpc::kWake, std::move(nothing));
     if (answer || answer.error().code() != Errc::unreachable) break;
     co_await sleep_for(env_, kProbeInterval);
   }

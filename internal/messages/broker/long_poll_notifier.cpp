@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/messages/broker/owner_calls.h"
+
 namespace narad::broker {
 namespace {
 
@@ -49,7 +51,7 @@ Task<LongPollNotifier::Cover> LongPollNotifier::cover(std::string node, std::str
       registration.done.notify_all();
     }
   } release{*registration};
-  const auto answer = co_await owners_.interest(std::move(node), std::move(call));
+  const auto answer = co_await owners_.ask(std::move(node), rpc::kInterest, std::move(call));
   // Counted from before the call: the owner remembers at least as long.
   if (answer) registration->until = now + kInterest;
   if (held) co_return Cover::held;
@@ -130,7 +132,7 @@ Task<void> LongPollNotifier::send(std::string node) {
       auto next = pending.extract(pending.begin());
       call.topics.push_back({std::move(next.key().first), next.mapped(), next.key().second});
     }
-    (void)co_await owners_.wake(node, std::move(call));
+    (void)co_await owners_.ask(node, rpc::kWake, std::move(call));
     co_await sleep_for(env_, kGather);
   }
   peers_[node].sending = false;

@@ -1,7 +1,6 @@
 #pragma once
 // The peer routes through which other nodes commit to and read from this node's partitions.
-// remote_owners.h is the client side. internal/core/wire/routes.md lists their lanes and
-// deadlines.
+// remote_owners.h is the client side. owner_calls.h describes the calls.
 #include "internal/cluster/peer/server.h"
 #include "internal/messages/broker/local_broker.h"
 #include "internal/messages/broker/long_poll_notifier.h"

@@ -1,6 +1,7 @@
 #pragma once
 // The client for partitions that other nodes own. It encodes a call, sends it to the peer, and
-// decodes the response or error. peer_routes.h is the server side. Runs on the node's event loop.
+// decodes the response or error. owner_calls.h describes the calls, and peer_routes.h is the
+// server side. Runs on the node's event loop.
 //
 // Every call fails with `unreachable` if no complete response arrived in time; the other node may
 // or may not have acted, unless the error has kNotSent. Otherwise an error is the one that
@@ -9,12 +10,13 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <type_traits>
+#include <utility>
 #include <vector>
 
 #include "internal/cluster/peer/peers.h"
-#include "internal/core/model/queues/backup_state.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/queue_messages.h"
 #include "internal/messages/interface/broker.h"
 
 namespace narad::broker {
@@ -24,7 +26,18 @@ class RemoteOwners {
   // `caller` outlives this.
   explicit RemoteOwners(peer::Caller& caller) : caller_(caller) {}
 
-  Task<Result<CommitOutcome>> commit(std::string node, wire::CommitCall call, Nanos deadline);
+  // Makes one of the calls of owner_calls.h. REQUIRES: it has a deadline, or `deadline` is set.
+  template <class Request, class Response>
+  Task<Result<Response>> ask(std::string node, const peer::Rpc<Request, Response>& rpc,
+                             std::type_identity_t<Request> request,
+                             std::optional<Nanos> deadline = {}) {
+    auto sent = send(std::move(node), rpc, rpc.request.encode(request), {.deadline = deadline});
+    NARAD_CO_TRY(const std::string body, co_await std::move(sent));
+    co_return rpc.response.decode(body);
+  }
+
+  // ---- The calls whose responses are checked or converted.
+
   // On error, `unavailable` (which may be null) receives the number of partitions that the owner
   // could not read, if the owner reports it.
   Task<Result<std::vector<LeasedMessage>>> consume(std::string node, wire::ConsumeCall call,
@@ -34,30 +47,22 @@ class RemoteOwners {
                                                    wire::OwnerState* state = nullptr);
   Task<Result<std::vector<Result<void>>>> settle(std::string node, wire::SettleCall call);
   Task<Result<std::vector<Result<void>>>> revoke(std::string node, wire::RevokeCall call);
-  Task<Result<std::optional<StoredRecord>>> replay(std::string node, wire::ReplayCall call);
   Task<Result<std::vector<PartitionStat>>> stats(std::string node, wire::StatsCall call);
-  Task<Result<PeekPage>> peek(std::string node, wire::PeekCall call);
-  Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
-  Task<Result<std::uint64_t>> purge(std::string node, wire::PurgeCall call);
-  Task<Result<wire::DiscardProgress>> discard(std::string node, wire::DiscardCall call);
-  Task<Result<PartitionPositions>> backup_positions(std::string node, BackupCall call);
-  Task<Result<std::string>> backup_records(std::string node, BackupCall call);
-  Task<Result<PeekPage>> search(std::string node, wire::SearchCall call);
-  Task<Result<std::uint64_t>> change(std::string node, wire::ChangeCall call);
-  Task<Result<std::uint64_t>> wait_span(std::string node, wire::WaitSpanCall call);
-  Task<Result<ExpiringCount>> expiring(std::string node, wire::ExpiringCall call);
-  Task<Result<KeyList>> keys(std::string node, wire::KeysCall call);
-  Task<Result<void>> interest(std::string node, wire::InterestCall call);
-  Task<Result<void>> wake(std::string node, wire::WakeCall call);
+
   // Returns whether the node responds at all. The call does not wait behind commits.
   Task<bool> ping(std::string node, Nanos deadline);
   // Returns a number that grows while responses of the node are arriving.
   std::uint64_t progress_of(const std::string& node) { return progress_[node]; }
 
  private:
-  Task<Result<std::string>> ask(std::string node, peer::Lane lane, std::string target,
-                                std::string body, Nanos deadline,
-                                std::uint32_t* unavailable = nullptr);
+  struct Sending {
+    std::optional<Nanos> deadline = {};
+    bool has_large_response = false;
+    std::uint32_t* unavailable = nullptr;  // see consume()
+  };
+  // Returns the body of a successful response.
+  Task<Result<std::string>> send(std::string node, const peer::Procedure& procedure,
+                                 std::string body, Sending how);
 
   peer::Caller& caller_;
   std::map<std::string, std::uint64_t> progress_;

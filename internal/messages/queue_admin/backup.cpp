@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/owner_calls.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -60,7 +61,7 @@ Task<Result<void>> Service::read_for_backup(const Topic& topic, PartitionId part
       note_history(row);
       const wire::PurgeCall without_end{id, topic.incarnation, row.owned_by_move};
       return is_local ? uses_.local.purge(without_end)
-                      : uses_.remote->purge(row.owner_node, without_end);
+                      : uses_.remote->ask(row.owner_node, broker::rpc::kPurge, without_end);
     };
     NARAD_CO_TRY(const std::uint64_t end,
                  co_await owners_.ask<std::uint64_t>(topic, partition, kBackupPolicy, ask));
@@ -73,7 +74,7 @@ Task<Result<void>> Service::read_for_backup(const Topic& topic, PartitionId part
     is_used = true;
     const BackupCall call{id, topic.incarnation, row.owned_by_move};
     return is_local ? uses_.local.backup_positions(call)
-                    : uses_.remote->backup_positions(row.owner_node, call);
+                    : uses_.remote->ask(row.owner_node, broker::rpc::kBackupPositions, call);
   };
   NARAD_CO_TRY(state.positions,
                co_await owners_.ask<PartitionPositions>(topic, partition, kBackupPolicy, ask));
@@ -136,7 +137,7 @@ Task<Result<std::string>> Service::backup_records(TopicPartition id, BackupRecor
   const auto ask = [&](const Assignment& row, bool is_local) {
     const BackupCall call{id, request.id, row.owned_by_move, request.offsets};
     return is_local ? uses_.local.backup_records(call)
-                    : uses_.remote->backup_records(row.owner_node, call);
+                    : uses_.remote->ask(row.owner_node, broker::rpc::kBackupRecords, call);
   };
   auto page =
       co_await owners_.ask<std::string>(topic->topic, id.partition, {kBackupPolicy.retry_for}, ask);

@@ -5,6 +5,7 @@
 
 #include "internal/core/model/queues/delays.h"
 #include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/owner_calls.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -64,7 +65,8 @@ Task<bool> Service::search_partition(const Topic& topic, PartitionId partition, 
   const Deadline failover = Deadline::after(env_, kFailoverWait);
   const auto ask = [&](const Assignment& row, bool is_local) {
     const wire::SearchCall call{{topic.name, partition}, topic.incarnation, search};
-    return is_local ? uses_.local.search(call) : uses_.remote->search(row.owner_node, call);
+    return is_local ? uses_.local.search(call)
+                    : uses_.remote->ask(row.owner_node, broker::rpc::kSearch, call);
   };
   while (!(only_first && out.count > 0)) {
     const AskPolicy policy{until.left(env_), AskPolicy::Skip::without_records, failover};
@@ -163,7 +165,8 @@ Task<Result<std::uint64_t>> Service::change_at_owner(wire::ChangeCall call, cons
   const AskPolicy policy{.retry_for = kChangeRetryTimeout,
                          .outlast_silence = Deadline::after(env_, kFailoverWait)};
   const auto ask = [this, call](const Assignment& row, bool is_local) {
-    return is_local ? uses_.local.change(call) : uses_.remote->change(row.owner_node, call);
+    return is_local ? uses_.local.change(call)
+                    : uses_.remote->ask(row.owner_node, broker::rpc::kChange, call);
   };
   return owners_.ask<std::uint64_t>(topic, call.partition.partition, policy, ask);
 }
@@ -173,8 +176,9 @@ Task<Result<void>> Service::await_commits(const Topic& topic, PartitionId partit
   const wire::CommitCall call{{topic.name, partition},
                               {topic.incarnation, index, OriginId(0), false, {}}};
   const auto ask = [&](const Assignment& row, bool is_local) {
-    return is_local ? uses_.local.commit(call.partition, call.batch)
-                    : uses_.remote->commit(row.owner_node, call, kRememberTimeout);
+    return is_local
+               ? uses_.local.commit(call.partition, call.batch)
+               : uses_.remote->ask(row.owner_node, broker::rpc::kCommit, call, kRememberTimeout);
   };
   // The owner of an unused partition applies a later entry before its first commit.
   const AskPolicy policy{.retry_for = kRememberTimeout,

@@ -2,6 +2,7 @@
 // purge, but each owner searches its partition page by page.
 #include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/owner_calls.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -26,7 +27,8 @@ Task<bool> Service::discard_in(const Topic& topic, wire::DiscardCall call,
       call.end.reset();
       if (call.dry_run) records = 0;
     }
-    return is_local ? uses_.local.discard(call) : uses_.remote->discard(row.owner_node, call);
+    return is_local ? uses_.local.discard(call)
+                    : uses_.remote->ask(row.owner_node, broker::rpc::kDiscard, call);
   };
   bool is_complete = false;
   while (!is_complete) {

@@ -3,6 +3,7 @@
 #include <tuple>
 
 #include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/owner_calls.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -16,7 +17,8 @@ Task<Result<KeyList>> Service::keys_in(const Topic& topic, wire::KeysCall call) 
   const AskPolicy policy{
       .retry_for = kKeysTimeout, .skip = AskPolicy::Skip::without_records, .cancels = true};
   const auto ask = [this, call](const Assignment& row, bool is_local) {
-    return is_local ? uses_.local.keys(call) : uses_.remote->keys(row.owner_node, call);
+    return is_local ? uses_.local.keys(call)
+                    : uses_.remote->ask(row.owner_node, broker::rpc::kKeys, call);
   };
   return owners_.ask<KeyList>(topic, call.partition.partition, policy, ask);
 }

@@ -2,6 +2,7 @@
 #include <map>
 
 #include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/owner_calls.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
 
@@ -30,7 +31,7 @@ Task<Result<PeekPage>> Service::peek_partition(const Topic& topic, PartitionId p
   const auto ask = [&](const Assignment& row, bool is_local) {
     wire::PeekCall call{{topic.name, partition}, topic.incarnation, range};
     if (is_local) return uses_.local.peek(call.partition, call.incarnation, range);
-    return uses_.remote->peek(row.owner_node, std::move(call));
+    return uses_.remote->ask(row.owner_node, broker::rpc::kPeek, std::move(call));
   };
   const AskPolicy policy{.retry_for = kPeekRetryTimeout, .skip = AskPolicy::Skip::unused_if_down};
   co_return co_await owners_.ask<PeekPage>(topic, partition, policy, ask);

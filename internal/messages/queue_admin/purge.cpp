@@ -1,8 +1,11 @@
 // The part of Service that purges a topic. It relies on no clock. Every WAL first dispatches what
 // it had accepted, and then each owner settles its partition up to a high watermark read after
 // that.
+#include <algorithm>
+
 #include "internal/cluster/metastore/rules/protection_rules.h"
 #include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/owner_calls.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -47,7 +50,11 @@ Error refused_purge(const std::vector<std::string>& obstacles) {
 Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWaitCall call) {
   NARAD_CO_TRY(owners_.check_reachable(node));
   if (node == node_id_) co_return co_await uses_.wal.wait(std::move(call));
-  co_return co_await uses_.remote->wait_for_wal(std::move(node), std::move(call));
+  const Nanos wait = std::chrono::milliseconds(call.wait_ms);
+  const Nanos margin =
+      std::clamp<Nanos>(wait / 2, std::chrono::seconds(1), broker::rpc::kReadDeadline);
+  co_return co_await uses_.remote->ask(std::move(node), broker::rpc::kWalWait, std::move(call),
+                                       wait + margin);
 }
 
 Task<messages::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono::milliseconds wait,
@@ -143,8 +150,9 @@ Task<messages::PurgeReport> Service::purge_delayed(const Topic& child,
 Task<Result<std::uint64_t>> Service::purge_at_owner(const Assignment& row, wire::PurgeCall call,
                                                     bool forgets_ids) {
   const auto ask = [&] {
-    return row.owner_node == node_id_ ? uses_.local.purge(call)
-                                      : uses_.remote->purge(row.owner_node, call);
+    return row.owner_node == node_id_
+               ? uses_.local.purge(call)
+               : uses_.remote->ask(row.owner_node, broker::rpc::kPurge, call);
   };
   NARAD_CO_TRY(const std::uint64_t end, co_await ask());
   call.end = Offset(end);

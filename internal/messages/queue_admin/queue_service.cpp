@@ -1,6 +1,7 @@
 #include "internal/messages/queue_admin/queue_service.h"
 
 #include "internal/messages/broker/local_broker.h"
+#include "internal/messages/broker/owner_calls.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "pkg/async/concurrent_tasks.h"
 
@@ -32,7 +33,7 @@ Task<Result<std::uint64_t>> Service::wait_span_of(const Topic& topic, PartitionI
   return owners_.ask<std::uint64_t>(
       topic, partition, {}, [this, call](const Assignment& row, bool is_local) {
         return is_local ? uses_.local.wait_span(call)
-                        : uses_.remote->wait_span(row.owner_node, call);
+                        : uses_.remote->ask(row.owner_node, broker::rpc::kWaitSpan, call);
       });
 }
 
@@ -56,7 +57,8 @@ Task<Result<ExpiringCount>> Service::expiring_in(const Topic& topic, wire::Expir
   const AskPolicy policy{
       .retry_for = kExpiringTimeout, .skip = AskPolicy::Skip::without_records, .cancels = true};
   const auto ask = [this, call](const Assignment& row, bool is_local) {
-    return is_local ? uses_.local.expiring(call) : uses_.remote->expiring(row.owner_node, call);
+    return is_local ? uses_.local.expiring(call)
+                    : uses_.remote->ask(row.owner_node, broker::rpc::kExpiring, call);
   };
   return owners_.ask<ExpiringCount>(topic, partition, policy, ask);
 }
