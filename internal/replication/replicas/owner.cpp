@@ -1,5 +1,6 @@
 #include "internal/replication/replicas/owner.h"
 
+#include <optional>
 #include <utility>
 
 namespace narad::replication {

@@ -5,7 +5,6 @@
 // the node's loop. See docs/internals/replication.md.
 #include <functional>
 #include <memory>
-#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -34,7 +33,6 @@
 namespace narad::replication {
 
 class Owner final : public storage::ReplicaRole,
-                    public storage::FollowerRoom,
                     private WriteObserver,
                     private delivery::LeaseObserver {
  public:
@@ -53,13 +51,7 @@ class Owner final : public storage::ReplicaRole,
   std::string why_waiting() const override { return core_.refusal(); }
   void call_followers() override;
   void seek_room(const Error& why) override { resignation_.seek_room(why); }
-  bool is_known_to_fit(const RoomDemand& demand) const override {
-    return space_.is_known_to_fit(demand);
-  }
-  Task<void> ask_for_room() override { return space_.ask_for_room(); }
-  std::optional<std::string> shortage(const RoomDemand& demand) const override {
-    return space_.shortage(demand);
-  }
+  storage::FollowerRoom* follower_room() override { return &space_; }
   bool busy() const override;
   Task<void> stop() override;
 
