@@ -48,6 +48,7 @@ Task<void> Mover::pace(std::size_t follower) {
   const auto is_paused = [&](const Row& row) { return is_filled(row) && row.view->paused(*row); };
   if (!is_filled(owned_.current())) co_return;
   follow();
+  if (!move_) co_return;  // the partition began to close before it saw the move
   co_await move_->throttle.take(0);
   while (is_paused(owned_.current())) co_await context_.changed.wait();
 }
