@@ -25,6 +25,7 @@ bool ChunkWindow::is_open() const { return !calls_->failed && !closes_.passed(co
 
 Task<void> ChunkWindow::send(AppendCall call) {
   NARAD_ASSERT(call.chunk.has_value());
+  NARAD_ASSERT(calls_->running <= kRunningWhileReading);
   auto sent = context_.call(node_, peer::Lane::bulk, kAppendPath, encode(call), call_deadline_);
   ++calls_->running;
   tasks_.spawn("replica sender: ahead", run(std::move(sent), call.chunk->to(), calls_));
@@ -35,6 +36,7 @@ Task<void> ChunkWindow::run(Task<Result<ReplicaState>> call, seglog::Position en
                             std::shared_ptr<Calls> calls) {
   const Result<ReplicaState> state = co_await std::move(call);
   calls->failed = calls->failed || !state || state.value().end < end;
+  NARAD_ASSERT(calls->running > 0);
   --calls->running;
   calls->ended.notify_all();
 }

@@ -10,6 +10,7 @@
 #include "internal/core/wire/refusal.h"
 #include "internal/replication/replicas/hand_over_rules.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -93,6 +94,11 @@ bool Context::is_unwritten(const TopicPartition& id, RaftIndex epoch) const {
   return found == written_.end() || found->second.epoch < epoch;
 }
 
+void Context::begin_writing(const TopicPartition& id, RaftIndex epoch) {
+  NARAD_ASSERT(is_unwritten(id, epoch), "an epoch has one marker");
+  written_[id] = {epoch};
+}
+
 bool Context::resume_writing(const TopicPartition& id, RaftIndex epoch, const ReplicaState& log) {
   const auto found = written_.find(id);
   if (found == written_.end() || found->second.epoch != epoch) return false;
@@ -171,6 +177,7 @@ Task<Result<ReplicaState>> Context::call(std::string node, peer::Lane lane, std:
 Task<std::vector<MemberAnswer>> Context::ask_in_sync(TopicPartition id, Row row,
                                                      std::function<void()> on_progress,
                                                      std::optional<delivery::LeaseVersion> leases) {
+  NARAD_ASSERT(row);
   ConcurrentTasks calls(env);
   std::vector<MemberAnswer> answers;
   std::vector<ConcurrentTasks::Slot<Result<ReplicaState>>> slots;
@@ -211,6 +218,7 @@ Task<Result<void>> Context::propose_all(metastore::ChangeReplicas changes) {
 
 Task<Result<void>> Context::hand_over(TopicPartition id, Row row, PartitionReplica successor,
                                       bool leave, std::string why) {
+  NARAD_ASSERT(row && row->owner_node == node_id);
   metastore::ReplicaChange change = handed_over(id, *row, row.min_in_sync, successor, leave);
   // The new view closes the partition, which may cancel the caller, so this is said beforehand.
   ++stats.hand_overs;

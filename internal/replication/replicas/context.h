@@ -135,8 +135,8 @@ class Context {
     const auto found = written_.find(id);
     return found != written_.end() && found->second.epoch == epoch;
   }
-  // Call before the first write in an epoch.
-  void begin_writing(const TopicPartition& id, RaftIndex epoch) { written_[id] = {epoch}; }
+  // Call before the first write in an epoch. REQUIRES: is_unwritten().
+  void begin_writing(const TopicPartition& id, RaftIndex epoch);
   // Records that the partition was closed in good order, so that its epoch can continue.
   void suspend_writing(const TopicPartition& id, const ReplicaState& log) {
     written_[id].suspended_at = log;

@@ -5,6 +5,7 @@
 #include "internal/replication/replicas/divergence.h"
 #include "internal/replication/replicas/replica_files.h"
 #include "internal/storage/delivery/journal/lease_format.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -101,6 +102,7 @@ Task<Result<void>> DiskCopy::append(seglog::LogViewPtr source, seglog::Chunk chu
 }
 
 Task<Result<void>> DiskCopy::close(Offset committed, std::string consumers, Bytes leases) {
+  NARAD_ASSERT(files_->log);
   return run([files = files_, committed, consumers = std::move(consumers),
               leases = std::move(leases), incarnation = incarnation_,
               now = context_.env.clock.wall_millis()](FileSystem& fs) -> Result<std::string> {

@@ -28,7 +28,7 @@ class DiskCopy {
   // `chunk` continues at end(source).
   Task<Result<void>> append(seglog::LogViewPtr source, seglog::Chunk chunk);
   // Stores the high watermark and the consumer state (consumer_copy.h), and closes the copy.
-  // `leases` is the journal of an ordered partition, or empty.
+  // `leases` is the journal of an ordered partition, or empty. REQUIRES: end() has a value.
   Task<Result<void>> close(Offset committed, std::string consumers, Bytes leases);
 
  private:

@@ -6,6 +6,7 @@
 #include "internal/replication/replicas/hand_over_rules.h"
 #include "internal/replication/replicas/owner.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/assert.h"
 
 namespace narad::replication {
 namespace {
@@ -197,6 +198,7 @@ Task<void> HandOvers::carry_out(std::vector<Order> orders, std::string_view why)
   std::vector<metastore::ChangeReplicas> entries;
   GivenAway closed(context_);
   for (const Order& order : orders) {
+    NARAD_ASSERT(!order.successors.empty());
     const auto open = context_.partitions.find_open(order.id);
     if (open && order.successors.front().node != context_.node_id) {
       const auto owner = std::dynamic_pointer_cast<Owner>(open->role);

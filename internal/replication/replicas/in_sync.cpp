@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -87,6 +88,7 @@ std::vector<PartitionReplica> InSync::wanted(const Assignment& row, Offset commi
   for (const FollowerProgress& follower : followers_) {
     if (follower.slow && row.used) drop(follower.replica);
   }
+  NARAD_ASSERT(members.size() >= std::min<std::size_t>(row.in_sync.size(), min_in_sync_));
   return members;
 }
 
@@ -98,6 +100,7 @@ std::optional<std::vector<PartitionReplica>> InSync::proposal(const Assignment& 
 }
 
 void InSync::proposing(const Assignment& row, const std::vector<PartitionReplica>& in_sync) {
+  NARAD_ASSERT(proposed_at_ <= row.changed_at, "an older row would forget an admission");
   if (proposed_at_ != row.changed_at) proposed_.clear();
   proposed_at_ = row.changed_at;
   for (const PartitionReplica& member : in_sync) {

@@ -35,6 +35,7 @@ bool OwnerCore::may_drop_silent(Nanos asked_at, Nanos now) {
 }
 
 void OwnerCore::begin_epoch(const Assignment& row, std::uint32_t min_in_sync) {
+  NARAD_ASSERT(!epoch_, "the last epoch has not ended");
   Epoch& epoch = epoch_.emplace(Epoch{row.owner_epoch, InSync(row, min_in_sync)});
   epoch.links.resize(epoch.in_sync.followers().size());
   stuck_.reset();
@@ -57,7 +58,10 @@ bool OwnerCore::may_resume(const Assignment& row) const {
   return writes_in(row) && !current().fenced && !current().in_sync.admission_pending(row);
 }
 
-void OwnerCore::fence() { current().fenced = true; }
+void OwnerCore::fence() {
+  NARAD_ASSERT(handing_ == Handing::flushing);
+  current().fenced = true;
+}
 
 // ---- commits -----------------------------------------------------------------------------------
 
@@ -105,6 +109,8 @@ OwnerCore::Update OwnerCore::update(const Assignment& row, std::uint32_t min_in_
   const bool still_inherited = stuck_ && stuck_->inherited && !confirmed && !todo.refusal.empty();
   if (!tail && !still_inherited) stuck_.reset();
   if (tail && (!stuck_ || stuck_->from != *tail)) stuck_ = StuckTail{*tail, now};
+  NARAD_ASSERT(!todo.accept || todo.refusal.empty());
+  NARAD_ASSERT(!todo.only_records || !todo.refusal.empty());
   return todo;
 }
 
@@ -149,6 +155,7 @@ bool OwnerCore::must_withdraw(Nanos now) const {
 // The leader drops a follower that is gone, which an idle owner has not noticed. Such a follower
 // must answer another call before it is admitted again.
 bool OwnerCore::on_row(const Assignment& row) {
+  NARAD_ASSERT(leads(row));
   Epoch& epoch = current();
   bool calls_due = false;
   for (std::size_t i = 0; i < epoch.links.size(); ++i) {
@@ -166,6 +173,7 @@ bool OwnerCore::on_row(const Assignment& row) {
 
 std::optional<std::vector<PartitionReplica>> OwnerCore::next_proposal(const Assignment& row,
                                                                       Offset committed) {
+  NARAD_ASSERT(leads(row));
   InSync& in_sync = current().in_sync;
   auto members = in_sync.proposal(row, committed);
   if (members) in_sync.proposing(row, *members);
@@ -435,6 +443,8 @@ bool OwnerCore::owes_followers(const OwnLog& log) const {
 }
 
 void OwnerCore::check_invariants() const {
+  NARAD_ASSERT(!only_records_ || !refusal_.empty());
+  NARAD_ASSERT(consumers_.empty() == (consumers_version_ == 0) && demanded_ <= consumers_version_);
   for (std::size_t i = 0; i < followers(); ++i) {
     const Link& link = current().links[i];
     NARAD_ASSERT(link.stored <= link.consumers && link.consumers <= consumers_version_);

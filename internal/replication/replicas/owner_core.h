@@ -55,7 +55,7 @@ class OwnerCore {
   // node.
   bool may_drop_silent(Nanos asked_at, Nanos now);
   void on_compared() { silent_since_.reset(); }
-  // REQUIRES: the marker of the row's epoch is durable on this node.
+  // REQUIRES: the marker of the row's epoch is durable on this node. No epoch is running.
   void begin_epoch(const Assignment& row, std::uint32_t min_in_sync);
   void end_epoch(Nanos now);
   // Returns the epoch in which this node is writing.
@@ -66,7 +66,7 @@ class OwnerCore {
   // admission that may yet apply.
   bool may_resume(const Assignment& row) const;
   // A change of the owner's disk is about to be proposed. It may apply until the row's version
-  // changes, so nothing more is committed in this epoch. REQUIRES: an epoch.
+  // changes, so nothing more is committed in this epoch. REQUIRES: an epoch, and Handing::flushing.
   void fence();
   // The owner's log has failed, which ends the epoch.
   void on_write_failed(const Error& why) { failure_ = why; }

@@ -6,6 +6,7 @@
 #include "internal/replication/replicas/owner/commits.h"
 #include "internal/replication/replicas/owner/consumer_feed.h"
 #include "internal/replication/replicas/owner/mover.h"
+#include "pkg/base/assert.h"
 #include "pkg/seglog/full_disk.h"
 
 namespace narad::replication {
@@ -32,6 +33,7 @@ Task<void> Closing::flush(Deadline deadline) {
 }
 
 void Closing::suspend_epoch() {
+  NARAD_ASSERT(owned_.is_closing());
   // Followers may have a write that this node has not synced. If that fails, its numbers must not
   // be used again in this epoch.
   const bool all_synced = !log_.writing_since() && !leases_.has_unsynced_entry();
@@ -39,6 +41,7 @@ void Closing::suspend_epoch() {
   const bool has_blocked_tail = !core_.refusal().empty() && log_.view()->hwm > log_.hwm();
   if (const Row row = owned_.current();
       row && core_.may_resume(*row) && all_synced && !has_blocked_tail) {
+    NARAD_ASSERT(context_.has_written(owned_.id(), row->owner_epoch));
     context_.suspend_writing(owned_.id(), owned_.log_state());
   }
 }
@@ -58,6 +61,7 @@ Task<void> Closing::close_to_withdraw() {
 // Only this process knows that its tail is uncommitted. A later one would have to replicate it
 // before its marker, even to followers that are full.
 std::optional<seglog::Position> Closing::tail_to_withdraw() const {
+  NARAD_ASSERT(owned_.is_closing());
   if (const auto stuck = core_.stuck_tail()) return stuck;
   const bool is_blocked = owned_.current() && !core_.refusal().empty() && !core_.failure() &&
                           log_.view()->hwm > log_.hwm();
@@ -66,6 +70,7 @@ std::optional<seglog::Position> Closing::tail_to_withdraw() const {
 }
 
 Task<void> Closing::withdraw(seglog::Position from) {
+  NARAD_ASSERT(owned_.is_closing() && !core_.epoch());
   ReplicaState shorter = owned_.log_state();
   shorter.end = from;
   for (const seglog::Marker& marker : *log_.view()->markers) {

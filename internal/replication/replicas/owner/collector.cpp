@@ -6,6 +6,7 @@
 
 #include "internal/core/model/topics/holders.h"
 #include "internal/replication/replicas/owner/lease_sharing.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -87,6 +88,7 @@ bool Collector::expects_members(const Row& row, Nanos asked_at) const {
 }
 
 Collection Collector::collection_now(const Row& row, Nanos began) const {
+  NARAD_ASSERT(row);
   const Nanos now = context_.env.clock.mono();
   Collection c = collection_;
   c.may_pass = c.may_pass || !withholds_ || awaits_promotion(*row);
@@ -137,6 +139,7 @@ bool Collector::keeps_failing_member(const Row& row) const {
 }
 
 void Collector::begin_serving() {
+  NARAD_ASSERT(withholds_);
   withholds_ = lacks_acks_ = false;
   context_.lacking_acks.erase(owned_.id());
   stored_leases_.set_collecting(false);

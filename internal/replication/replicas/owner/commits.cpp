@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/env/fs.h"
 
@@ -111,6 +112,7 @@ void Commits::end_records() {
 }
 
 void Commits::close() {
+  NARAD_ASSERT(owned_.is_closing());
   core_.refuse(core_.refusal());  // for leases and purges too
   refuse_with(
       Error(refusal_code(), cat("partition ", to_string(owned_.id()), " is closing on this node")));
@@ -125,9 +127,14 @@ void Commits::update() {
   if (owned_.is_closing()) return;
   const Row row = owned_.current();
   if (!row) return refuse("another node owns it now");
-  OwnerCore::Update todo =
-      core_.update(*row, row.min_in_sync, own_log(), context_.env.clock.mono());
+  const OwnLog own = own_log();
+  OwnerCore::Update todo = core_.update(*row, row.min_in_sync, own, context_.env.clock.mono());
   core_.check_invariants();
+  // Only a working epoch commits, and only what is synced on this node.
+  NARAD_ASSERT(!(todo.commit || todo.accept) ||
+               (core_.epoch() == row->owner_epoch && !core_.failure()));
+  NARAD_ASSERT(!todo.commit || (own.committed < *todo.commit && *todo.commit <= own.end.offset));
+  NARAD_ASSERT(todo.leases <= own.leases.value_or(0));
   if (records_ended_ || awaits_departure()) {
     todo.accept = false;
     if (log_.accepts_commits()) log_.hold_commits();

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "internal/replication/replicas/owner/commits.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -39,6 +40,7 @@ Task<bool> ConsumerFeed::capture_now(Deadline deadline) {
   capture_due_.notify_all();
   (void)co_await wakeups_.progress.wait_until(
       deadline, [&] { return owned_.is_closing() || capture_.includes(wanted); });
+  NARAD_ASSERT(awaiting_capture_ > 0);
   --awaiting_capture_;
   co_return capture_.includes(wanted);
 }

@@ -9,6 +9,7 @@
 #include "internal/replication/replicas/owner/commits.h"
 #include "internal/replication/replicas/owner/consumer_feed.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/env/blocking.h"
 
@@ -30,6 +31,7 @@ void ConsumerMerger::take_offer(const PartitionReplica& from, std::string_view b
 }
 
 Task<void> ConsumerMerger::merge_offers() {
+  NARAD_ASSERT(!offers_.empty());
   for (; !offers_.empty(); offers_.pop_front()) {
     // An offer refers to committed records, but a new owner learns only now that they are.
     while (log_.hwm() < reach_of(offers_.front())) co_await wakeups_.progress.wait();
@@ -41,6 +43,7 @@ Task<void> ConsumerMerger::merge_offers() {
 }
 
 Task<void> ConsumerMerger::merge(ConsumerCopy offer) {
+  NARAD_ASSERT(reach_of(offer) <= log_.hwm(), "acks are taken only for committed records");
   // The offer's acks include the records that were skipped. A mark below this node's own position
   // is here already, or an operator has removed it.
   const Offset frontier = owned_.delivery().stats().frontier;

@@ -14,6 +14,7 @@
 #include "internal/replication/replicas/owner/lease_sharing.h"
 #include "internal/replication/replicas/owner/senders.h"
 #include "internal/replication/replicas/owner/succession.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -43,6 +44,8 @@ Task<void> Epochs::run() {
 }
 
 Task<Result<bool>> Epochs::begin_epoch(Row row) {
+  NARAD_ASSERT(row && context_.started());
+  NARAD_ASSERT(!core_.epoch() && !core_.failure());
   if (awaits_promotion(*row)) {
     commits_.refuse(std::string(kAwaitsPromotion));
     co_return Error(Errc::unavailable, std::string(kAwaitsPromotion));
@@ -116,6 +119,7 @@ Task<Result<bool>> Epochs::compare_logs(Row row) {
   const bool expects_members = collector_.expects_members(row, asked_at);
   for (MemberAnswer& other : others) other.expected = expects_members && !other.dead;
   const Takeover takeover = judge(row, others);
+  NARAD_ASSERT(takeover.members.empty() == (takeover.step == Takeover::Step::write));
   collector_.note_answers(others);
   for (const MemberAnswer& other : others) {
     if (other.state) space_.note(other.replica, *other.state);
@@ -165,6 +169,7 @@ Task<Result<bool>> Epochs::compare_logs(Row row) {
 
 Task<void> Epochs::lead() {
   Row row = owned_.current();
+  NARAD_ASSERT(row && context_.has_written(owned_.id(), row->owner_epoch));
   has_led_ = true;
   core_.begin_epoch(*row, row.min_in_sync);
   tasks_.begin_epoch();
@@ -218,6 +223,7 @@ Task<void> Epochs::change_in_sync(Row row, std::vector<PartitionReplica> members
 // A successor helps only if it can commit without this node. Otherwise this node keeps serving
 // reads, and tries again in a new epoch.
 Task<void> Epochs::recover_from(Error failure) {
+  NARAD_ASSERT(owned_.current() && !core_.epoch());
   if (const Row row = owned_.current(); row->in_sync.size() > row.min_in_sync) {
     if (co_await context_.resign(owned_.id(), row, failure.text())) co_return;
   }

@@ -10,6 +10,7 @@
 #include "internal/core/model/topics/replica_moves.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -127,8 +128,9 @@ std::optional<std::string> FollowerSpace::shortage(const RoomDemand& demand) con
   const PartitionReplica* follower = needed_follower_that_fails(
       row, [&](const SpaceReport& report) { return demand.fits(room_in(report)); });
   if (follower == nullptr) return std::nullopt;
-  return demand.shortage(cat("the replica on node ", follower->node),
-                         room_in(*space_of(*follower)));
+  const SpaceReport* report = space_of(*follower);
+  NARAD_ASSERT(report != nullptr, "only a report can fail the test");
+  return demand.shortage(cat("the replica on node ", follower->node), room_in(*report));
 }
 
 }  // namespace narad::replication

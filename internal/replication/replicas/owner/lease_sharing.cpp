@@ -2,6 +2,7 @@
 
 #include "internal/replication/replicas/owner/commits.h"
 #include "internal/storage/partitions/replicated_state.h"
+#include "pkg/base/assert.h"
 
 namespace narad::replication {
 
@@ -32,6 +33,8 @@ Completeness LeaseSharing::completeness(const std::vector<MemberAnswer>& others)
 }
 
 void LeaseSharing::begin_journal() {
+  NARAD_ASSERT(owned_.current());
+  NARAD_ASSERT(core_.epoch() || !stored_leases_.is_ordered());
   stored_leases_.begin_epoch(core_.epoch().value_or(owned_.current()->owner_epoch).value());
   wakeups_.progress.notify_all();
   // Each owner inherits the changes in the journal, so they would add up.
@@ -45,6 +48,7 @@ Task<void> LeaseSharing::store_changes() {
 }
 
 void LeaseSharing::add_to_call(std::size_t follower, AppendCall& call) {
+  NARAD_ASSERT(core_.epoch() && !call.leases);
   // Without a journal of its own, the owner asks each follower once whether that has one.
   if (!leases_.is_in_use() && core_.has_offered(follower)) return;
   call.asks_leases = !leases_.has_begun() || !leases_.is_in_use();

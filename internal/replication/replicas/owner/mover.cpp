@@ -10,6 +10,7 @@
 #include "internal/replication/replicas/owner/succession.h"
 #include "internal/replication/replicas/replica_files.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -54,10 +55,14 @@ Task<void> Mover::pace(std::size_t follower) {
 }
 
 std::uint64_t Mover::at_once(std::uint64_t bytes_max) const {
+  NARAD_ASSERT(move_);
   return move_->throttle.at_once(bytes_max);
 }
 
-void Mover::copied(std::uint64_t bytes) { move_->copied(bytes); }
+void Mover::copied(std::uint64_t bytes) {
+  NARAD_ASSERT(move_);
+  move_->copied(bytes);
+}
 
 void Mover::note_failed_call(const std::string& node, const Error& why) {
   if (move_) move_->last_error = cat(node, ": ", why.text());
@@ -94,6 +99,7 @@ std::string Mover::wanted_disk() const {
 }
 
 Task<void> Mover::change_disks() {
+  NARAD_ASSERT(move_ && changing_disks_);
   for (std::string disk = wanted_disk(); !disk.empty(); disk = wanted_disk()) {
     if (!core_.epoch()) {  // the log may have no marker yet
       (void)co_await wakeups_.progress.wait_for(kDiskCopyRetry);
@@ -116,6 +122,7 @@ Task<void> Mover::change_disks() {
 }
 
 Task<Result<void>> Mover::change_disk(std::string disk) {
+  NARAD_ASSERT(!disk.empty());
   NARAD_CO_TRY(datadir::Disk usable, usable_disk(context_, disk));
   DiskCopy copy(context_, owned_.id(), owned_.incarnation(), std::move(usable));
   NARAD_CO_TRY(const bool lacks_some, co_await reader_.lacks_stand_ins());
@@ -155,6 +162,7 @@ Task<Result<void>> Mover::copy_log(DiskCopy& copy, bool throttled) {
 
 // REQUIRES: commits are held.
 Task<Result<void>> Mover::switch_to(DiskCopy& copy) {
+  NARAD_ASSERT(core_.handing() == Handing::flushing);
   const auto all_committed = [this](const Row& row) {
     return row && succession_.is_quiet(*row) && log_.hwm() == log_.view()->hwm;
   };

@@ -7,6 +7,7 @@
 
 #include "internal/replication/replicas/context.h"
 #include "internal/storage/delivery/journal/stored_leases.h"
+#include "pkg/base/assert.h"
 
 namespace narad::replication {
 
@@ -22,7 +23,9 @@ class OwnedPartition {
         end_at_open_(opened->end_at_open),
         log_(opened->log),
         delivery_(opened->delivery),
-        reopen_(std::move(reopen)) {}
+        reopen_(std::move(reopen)) {
+    NARAD_ASSERT(log_ && delivery_, "a follower has no owner");
+  }
 
   Context& context() const { return context_; }
   // Returns null once the partition has been destroyed.

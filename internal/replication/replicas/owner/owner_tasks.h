@@ -6,6 +6,7 @@
 
 #include "pkg/async/event.h"
 #include "pkg/async/task_group.h"
+#include "pkg/base/assert.h"
 
 namespace narad::replication {
 
@@ -26,9 +27,15 @@ class OwnerTasks {
   // Starts a task that ends at the latest when the partition closes. See TaskGroup::spawn().
   void spawn(const char* name, Task<void> task) { of_opening_.spawn(name, std::move(task)); }
 
-  void begin_epoch() { of_epoch_ = std::make_unique<TaskGroup>(env_); }
+  void begin_epoch() {
+    NARAD_ASSERT(!of_epoch_);
+    of_epoch_ = std::make_unique<TaskGroup>(env_);
+  }
   // Returns the tasks that end with the current epoch. REQUIRES: an epoch.
-  TaskGroup& of_epoch() { return *of_epoch_; }
+  TaskGroup& of_epoch() {
+    NARAD_ASSERT(of_epoch_);
+    return *of_epoch_;
+  }
   // Cancels those, and waits for them.
   Task<void> end_epoch() {
     co_await of_epoch().stop();

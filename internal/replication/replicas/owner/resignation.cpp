@@ -5,6 +5,7 @@
 
 #include "internal/replication/replicas/owner/follower_space.h"
 #include "internal/replication/replicas/owner/succession.h"
+#include "pkg/base/assert.h"
 
 namespace narad::replication {
 namespace {
@@ -20,6 +21,7 @@ void Resignation::on_hung_write() {
 // The stalled disk may keep this node from learning that it was replaced. So the owner confirms no
 // settlement from its proposal on, until a current view shows that the proposal has failed.
 Task<void> Resignation::resign_while_hung() {
+  NARAD_ASSERT(resigning_);
   bool has_proposed = false;
   const auto seal = [this, &has_proposed] {
     if (!std::exchange(has_proposed, true)) succession_.note_proposal();
@@ -56,6 +58,7 @@ void Resignation::seek_room(const Error& why) {
 
 // Unless the others can commit without this node, a hand-over would only interrupt the freeing.
 Task<void> Resignation::resign_if_others_have_room(std::string why) {
+  NARAD_ASSERT(seeking_space_);
   co_await space_.ask_for_room();
   const auto has_room = [this](const PartitionReplica& member) { return space_.is_roomy(member); };
   if (const Row row = owned_.current();
@@ -71,6 +74,7 @@ Task<void> Resignation::resign_if_others_have_room(std::string why) {
 // Only a planned hand-over passes on the youngest leases and acks, but it may fail for lack of
 // space.
 Task<void> Resignation::resign_while_full(std::string why) {
+  NARAD_ASSERT(seeking_space_);
   Result<PartitionReplica> successor = Error(Errc::not_owner, "the ownership has ended");
   if (const Row row = owned_.current())
     successor = co_await context_.choose_successor(owned_.id(), row);

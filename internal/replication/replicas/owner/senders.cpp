@@ -12,6 +12,7 @@
 #include "internal/replication/replicas/owner/lease_sharing.h"
 #include "internal/replication/replicas/owner/log_reader.h"
 #include "internal/replication/replicas/owner/mover.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/reasons/reasons.h"
 
@@ -43,6 +44,7 @@ std::uint64_t age_ms_of(const seglog::Chunk& chunk, const Context& context) {
 }  // namespace
 
 void Senders::start() {
+  NARAD_ASSERT(core_.epoch() && tasks_.of_epoch().size() == 0);
   for (std::size_t i = 0; i < core_.followers(); ++i)
     tasks_.of_epoch().spawn("replica sender", send_to(i));
 }
@@ -107,6 +109,7 @@ Task<void> Senders::wait_for_news(std::size_t follower) {
 }
 
 Task<Result<void>> Senders::send_once(std::size_t follower, bool& fast) {
+  NARAD_ASSERT(follower < core_.followers());
   const PartitionReplica& replica = core_.follower(follower).replica;
   Row row = owned_.current();
   if (!row) co_return Error(Errc::not_owner, "the ownership has ended");
@@ -143,6 +146,7 @@ Task<Result<void>> Senders::send_once(std::size_t follower, bool& fast) {
   const Nanos began = context_.env.clock.mono();
   lease_sharing_.add_to_call(follower, call);
   core_.complete_call(follower, call, *view, commits_.own_log(), kCallContentBytesMax, began);
+  NARAD_ASSERT(call.chunk.has_value() == has_bytes && call.committed <= call.end);
   if (!call.throttled) wakeups_.activity.notify_all();
   const auto on_progress = [this, follower] {
     core_.on_call_progress(follower, context_.env.clock.mono());
@@ -184,6 +188,7 @@ Task<Result<bool>> Senders::lacks_stand_ins_for(PartitionReplica follower) {
 
 Task<Result<void>> Senders::add_chunk(const PartitionReplica& replica, AppendCall& call,
                                       seglog::Position from, bool moves) {
+  NARAD_ASSERT(call.throttled || !moves);
   call.chunk = call.throttled && from < log_.view()->end()
                    ? std::nullopt
                    : commits_.recent_from(from, kChunkBytes);
@@ -205,6 +210,7 @@ Task<Result<void>> Senders::add_chunk(const PartitionReplica& replica, AppendCal
 
 Task<Result<void>> Senders::send_ahead(const PartitionReplica& replica, ChunkWindow& window,
                                        AppendCall& call, bool moves) {
+  NARAD_ASSERT(call.throttled && call.chunk, "no commit waits for a window");
   // Mover::pace() applies a move's own limit and its pause, between two ordinary calls.
   const auto is_paced = [&](const Row& row) {
     return !row || (moves && (row->move_rate != 0 || row.view->paused(*row)));

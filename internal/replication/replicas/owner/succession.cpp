@@ -10,6 +10,7 @@
 #include "internal/replication/replicas/owner/commits.h"
 #include "internal/replication/replicas/owner/consumer_feed.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/assert.h"
 
 namespace narad::replication {
 namespace {
@@ -36,10 +37,13 @@ Task<void> Succession::hand_over_ended() {
 }
 
 Task<void> Succession::suspend_serving(Haste haste) {
+  NARAD_ASSERT(core_.handing() == Handing::copying);
   const auto no_copies = co_await context_.partitions.copy_gate().close(owned_.id(), haste);
+  NARAD_ASSERT(core_.handing() == Handing::copying, "only one task suspends a partition");
   core_.set_handing(Handing::settling);
   if (!collector_.withholds())
     (void)co_await owned_.delivery().wait_for_leases(Deadline::after(context_.env, kLeaseSettling));
+  NARAD_ASSERT(core_.handing() == Handing::settling);
   core_.set_handing(Handing::flushing);
   commits_.hold();
   stored_leases_.seal();
@@ -49,6 +53,7 @@ Task<void> Succession::suspend_serving(Haste haste) {
 }
 
 void Succession::resume_serving() {
+  NARAD_ASSERT(core_.handing() == Handing::flushing || core_.handing() == Handing::no);
   core_.set_handing(Handing::no);
   if (owned_.current() && open_proposals_ == 0) stored_leases_.unseal();
   commits_.update();
@@ -85,6 +90,7 @@ Task<Result<void>> Succession::give_to_longer_log(Row row, PartitionReplica succ
     co_await suspend_serving(Haste::urgent);
   }
   collector_.keep_granted_leases();
+  NARAD_ASSERT(core_.handing() == Handing::flushing || !suspends);
   note_proposal();
   const Result<void> given = co_await context_.hand_over(
       owned_.id(), std::move(row), std::move(successor), false, "its log is further ahead");
@@ -116,6 +122,7 @@ Task<void> Succession::stay_sealed_until_known() {
 }
 
 void Succession::note_outcome_known() {
+  NARAD_ASSERT(open_proposals_ > 0);
   --open_proposals_;
   if (core_.handing() == Handing::no) resume_serving();
   context_.partitions.wake_topic(owned_.id().topic);
@@ -136,6 +143,7 @@ Task<void> Succession::hand_over(std::vector<PartitionReplica> successors, bool 
         core_.has_everything(*successor, commits_.own_log()) &&
         (for_all.passed(env) || core_.members_have_everything(*row, commits_.own_log()))) {
       const PartitionReplica& replica = core_.follower(*successor).replica;
+      NARAD_ASSERT(core_.handing() == Handing::flushing);
       auto proposal = context_.propose(planned_hand_over(*row.view, owned_.id(), replica, leave));
       const auto outcome =
           co_await with_timeout(env, context_.options.silence, std::move(proposal));

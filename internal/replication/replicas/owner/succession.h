@@ -37,7 +37,7 @@ class Succession {
 
   using Haste = storage::CopyGate::Haste;
   // Lets copies end and consumers settle their leases, and then holds commits, until
-  // resume_serving().
+  // resume_serving(). REQUIRES: the caller has changed the core's Handing from `no` to `copying`.
   Task<void> suspend_serving(Haste haste);
   void resume_serving();
   // Whether no write is running in the row's epoch, and the last acks have been captured.
