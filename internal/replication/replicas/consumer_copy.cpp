@@ -10,6 +10,7 @@
 #include "internal/storage/delivery/journal/lease_format.h"
 #include "internal/storage/delivery/offset_set.h"
 #include "internal/storage/fanout_cursors/link_files.h"
+#include "pkg/base/assert.h"
 #include "pkg/seglog/retention.h"
 
 namespace narad::replication {
@@ -137,6 +138,7 @@ Result<void> store_consumer_copy(FileSystem& fs, const std::string& directory,
 Result<void> ConsumerCopyWriter::store(std::string_view bytes, UnixMillis now) {
   NARAD_TRY(ConsumerCopy copy, decode_consumer_copy(bytes, incarnation_));
   const std::optional<ConsumerCopy> last = std::exchange(last_, std::nullopt);
+  NARAD_ASSERT(!last || acks_);
   // The marks come first, because the acks include the records that consumers have skipped.
   if (!last || last->unreadable != copy.unreadable) {
     for (const Offset offset : copy.unreadable) {

@@ -5,6 +5,7 @@
 
 #include "internal/replication/replicas/owner.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::replication {
@@ -58,7 +59,9 @@ Task<http::Response> Departures::serve(std::string node) {
 
 Task<void> Departures::forget_later(std::string node) {
   co_await sleep_for(context_.env, planned_patience(context_.options.silence));
-  context_.departing.erase(context_.departing.find(node));
+  const auto mark = context_.departing.find(node);
+  NARAD_ASSERT(mark != context_.departing.end());
+  context_.departing.erase(mark);
   tell_owners();
 }
 

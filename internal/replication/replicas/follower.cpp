@@ -13,6 +13,7 @@
 #include "internal/storage/delivery/journal/lease_journal.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/env/blocking.h"
 #include "pkg/reasons/reasons.h"
@@ -65,12 +66,14 @@ FollowerRole::FollowerRole(Env& env, const storage::OpenPartition& opened,
       tasks_(env) {}
 
 void FollowerRole::keep(std::string consumers) {
+  NARAD_ASSERT(!consumers.empty());
   consumers_ = std::move(consumers);
   digest_ = digest_of_copy(consumers_);
   if (!std::exchange(scheduled_, true)) tasks_.spawn("follower: consumer state", store_later());
 }
 
 Task<void> FollowerRole::store_later() {
+  NARAD_ASSERT(scheduled_);
   while (!consumers_.empty()) {
     // Acks that are stored first can spare the write of the high watermark.
     const Nanos until_hwm = log_->hwm_due().value_or(Nanos::max()) - env_.clock.mono();
@@ -169,6 +172,7 @@ Task<Result<HeldLeases>> FollowerRole::take_leases(AppendCall& call, bool log_is
 }
 
 Task<void> FollowerRole::trim_leases_later() {
+  NARAD_ASSERT(trim_due_);
   while (env_.clock.mono() < *trim_due_) co_await sleep_for(env_, *trim_due_ - env_.clock.mono());
   // Jobs under either lock write the file. stop() waits for the first before it cancels this task.
   const auto consumers_turn = co_await storing_.lock();
@@ -326,6 +330,7 @@ Task<Result<ReplicaState>> Followers::append(std::string caller, AppendCall call
 }
 
 Task<Result<ReplicaState>> Followers::match_and_apply(const std::string& caller, AppendCall& call) {
+  NARAD_ASSERT(locks_.at(call.to.id)->locked());
   NARAD_CO_TRY(auto pin, co_await match(caller, call));
   if (!pin) co_return ReplicaState{.end = {}, .failing = context_.failed_recently(call.to.id)};
   co_return co_await apply(caller, call, std::move(*pin));
@@ -439,6 +444,9 @@ Task<Result<std::optional<storage::Pin>>> Followers::match(const std::string& ca
 
 Task<Result<void>> Followers::cut(const std::string& caller, const ReplicaRef& ref,
                                   seglog::Position at) {
+  NARAD_ASSERT(locks_.at(ref.id)->locked());
+  NARAD_ASSERT(ref.epoch != RaftIndex(0),
+               "check() verifies the owner only in a call with an epoch");
   NARAD_CO_TRY(const datadir::Disk disk, usable_disk(context_, ref.disk));
   auto may = [this, caller, ref]() -> Result<void> {
     NARAD_TRY(check(caller, ref));
@@ -461,6 +469,10 @@ Task<Result<void>> Followers::cut(const std::string& caller, const ReplicaRef& r
 Task<Result<void>> Followers::replace(const std::string& caller, const AppendCall& call,
                                       OldFiles old) {
   const ReplicaRef& ref = call.to;
+  NARAD_ASSERT(locks_.at(ref.id)->locked());
+  NARAD_ASSERT(ref.epoch != RaftIndex(0),
+               "check() verifies the owner only in a call with an epoch");
+  NARAD_ASSERT(call.chunk);
   NARAD_CO_TRY(const datadir::Disk disk, usable_disk(context_, ref.disk));
   NARAD_CO_TRY(context_.partitions.health().check_mounted_for_replica(disk));
   NARAD_CO_TRY(const Row row, check(caller, ref));
@@ -580,6 +592,7 @@ Task<Result<void>> Followers::write_chunk(const storage::Pin& pin,
 
 Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall& call,
                                            const storage::Pin& pin) {
+  NARAD_ASSERT(call.chunk);
   NARAD_CO_TRY(check(caller, call.to));
   const auto chunk =
       std::make_shared<const seglog::Chunk>(std::move(call.chunk).value_or(seglog::Chunk{}));
@@ -604,6 +617,7 @@ Task<Result<void>> Followers::take_records(const std::string& caller, AppendCall
 
 Task<Result<HeldLeases>> Followers::take_leases(const std::string& caller, AppendCall& call,
                                                 const storage::Pin& pin) {
+  NARAD_ASSERT(call.leases);
   const auto role = role_of(pin);
   if (!role) co_return Error(Errc::unavailable, "the partition is closing");
   NARAD_CO_TRY(check(caller, call.to));
@@ -633,6 +647,7 @@ Task<Result<std::optional<HeldLeases>>> Followers::take_records_and_leases(
 
 Task<Result<void>> Followers::take_consumers(AppendCall& call, const storage::Pin& pin,
                                              ReplicaState& state) {
+  NARAD_ASSERT(state.matched);
   const auto role = role_of(pin);
   if (!role) co_return Error(Errc::unavailable, "the partition is closing");
   // The consumer state refers to records up to the caller's high watermark.
