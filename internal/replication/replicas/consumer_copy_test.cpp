@@ -45,17 +45,19 @@ TEST_F(CopiedConsumers, Stored_IsDurableAndReplacesTheEarlierState) {
 
 TEST_F(CopiedConsumers, SameStateAgain_WritesNothing) {
   ASSERT_TRUE(store());
-  fs.fail_call(sim::FsCall::pwrite, 1, true, EIO, "");
+  const std::uint64_t before = fs.calls(sim::FsCall::pwrite);
   EXPECT_TRUE(store());
+  EXPECT_EQ(fs.calls(sim::FsCall::pwrite), before);
 }
 
 TEST_F(CopiedConsumers, CountsCannotBeRead_TheOwnersCopyReplacesThem) {
   ASSERT_TRUE(store());
   fs.fail_call(sim::FsCall::pread, 1, true, EIO, "consumer.deliveries");
   EXPECT_TRUE(offer_consumers(fs, directory, topic, Offset(100), UnixMillis(61'000)));
+  ++copy.history.counts[0].deliveries;
   EXPECT_TRUE(store());
   fs.clear_failures();
-  EXPECT_EQ(stored().history.counts.size(), copy.history.counts.size());
+  EXPECT_EQ(stored().history, copy.history);
 }
 
 class WrittenCopies : public CopiedConsumers {
@@ -102,6 +104,9 @@ TEST_F(WrittenCopies, AnyWriteOrSyncFails_TheNextCopyIsStoredWhole) {
         failed = !write();
       }
       ASSERT_TRUE(write());
+      const StoredConsumers read = read_consumers(fs, directory, topic, copy.taken_at).value();
+      EXPECT_EQ(read.copy.positions, copy.positions) << failing;
+      EXPECT_EQ(read.copy.history.counts, copy.history.counts) << failing;
     }
   }
   EXPECT_EQ(stored(), copy);

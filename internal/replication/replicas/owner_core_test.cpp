@@ -201,6 +201,8 @@ TEST_F(SteppedOwner, LeaseEntryThatIsBeingSynced_IsSentButNotCommitted) {
     }
   }
   EXPECT_EQ(core.update(row, 2, log, now).leases, 3U);
+  log.leases = 4;
+  EXPECT_EQ(core.update(row, 2, log, now).leases, 4U);
 }
 
 TEST_F(SteppedOwner, SilentFollower_HoldsCommitsUntilItsRemovalIsApplied) {
@@ -261,6 +263,7 @@ TEST_F(SteppedOwner, StuckTail_IsWithdrawnAlsoIfAnotherMemberHasAPartOfIt) {
   refuse_chunk(kB, 3);
   EXPECT_TRUE(core.refuses_only_records());
   EXPECT_EQ(core.stuck_tail(), at(2));
+  EXPECT_TRUE(core.must_withdraw(now + 3s));
 }
 
 TEST_F(SteppedOwner, TailOfAnEarlierEpoch_IsWithdrawnOnlyOnTheWordOfAnInSyncFollower) {

@@ -1,6 +1,8 @@
 // Tests of the pure parts: InSync, the comparison of logs, and the messages.
 #include <gtest/gtest.h>
 
+#include <tuple>
+
 #include "internal/replication/replicas/divergence.h"
 #include "internal/replication/replicas/in_sync.h"
 
@@ -45,6 +47,8 @@ TEST(InSync, MemberWithoutTheMarker_CommitsNothing) {
   InSync in_sync(row, 2);
   confirm(in_sync, 0, 7, false);
   EXPECT_EQ(in_sync.high_watermark(row, Offset(7)), std::nullopt);
+  confirm(in_sync, 0, 7);
+  EXPECT_EQ(in_sync.high_watermark(row, Offset(7)), Offset(7));
 }
 
 TEST(InSync, ProposedAdmission_CountsUntilTheVersionChanges) {
@@ -90,6 +94,8 @@ TEST(InSync, Admission_NeedsTheWatermarkAndTheMarker) {
   EXPECT_EQ(in_sync.proposal(row, Offset(5)), std::nullopt);
   confirm(in_sync, 1, 4);
   EXPECT_EQ(in_sync.proposal(row, Offset(5)), std::nullopt);
+  confirm(in_sync, 1, 5);
+  EXPECT_EQ(in_sync.proposal(row, Offset(5)), members("abc"));
 }
 
 TEST(InSync, AdmissionToAnOrderedPartition_NeedsTheCommittedLeases) {
@@ -152,7 +158,10 @@ TEST(Reconcile, DivergedLog_IsCutAtTheEarlierEndOfTheLastCommonEpoch) {
   const Reconciliation longer = reconciled({marker(1, 0)}, 9, {marker(1, 0), marker(3, 6)});
   EXPECT_EQ(longer.step, Reconciliation::Step::cut);
   EXPECT_EQ(longer.at, at(6));
-  EXPECT_EQ(reconciled({marker(1, 0), marker(2, 4)}, 5, {marker(1, 0), marker(3, 6)}).at, at(4));
+  const Reconciliation own_epoch =
+      reconciled({marker(1, 0), marker(2, 4)}, 5, {marker(1, 0), marker(3, 6)});
+  EXPECT_EQ(own_epoch.step, Reconciliation::Step::cut);
+  EXPECT_EQ(own_epoch.at, at(4));
 }
 
 TEST(Reconcile, PrefixOrLogWithTheCallersMarker_IsKept) {
@@ -249,9 +258,17 @@ TEST(ReplicaMessages, Append_SurvivesEncodingAndNoPrefixDecodes) {
   const AppendCall read = decode_append(body).value();
   EXPECT_EQ(read.to, call.to);
   EXPECT_EQ(read.markers, call.markers);
+  EXPECT_EQ(
+      std::tie(read.log, read.oldest, read.committed, read.end, read.throttled, read.consumers),
+      std::tie(call.log, call.oldest, call.committed, call.end, call.throttled, call.consumers));
+  const seglog::Chunk chunk = read.chunk.value_or(seglog::Chunk{});
+  EXPECT_EQ(chunk.from, at(7));
+  EXPECT_EQ(chunk.end, Offset(8));
+  EXPECT_TRUE(chunk.damaged);
+  EXPECT_EQ(to_text(chunk.bytes), "frames");
   EXPECT_EQ(encode(read), body);
   for (std::size_t size = 0; size < body.size(); ++size)
-    EXPECT_FALSE(decode_append(body.substr(0, size))) << size;
+    EXPECT_EQ(decode_append(body.substr(0, size)).error().code(), Errc::invalid_argument) << size;
 }
 
 TEST(ReplicaMessages, RoomToKeep_ArrivesWithAndWithoutOtherOptionalFields) {
@@ -277,7 +294,7 @@ TEST(ReplicaMessages, MarkOfFreedRecords_ArrivesAndIsNeverAboveTheOldestRecord) 
   call.oldest = call.settled_below = Offset(6);
   EXPECT_EQ(decode_append(encode(call)).value().settled_below, Offset(6));
   call.settled_below = Offset(7);
-  EXPECT_FALSE(decode_append(encode(call)));
+  EXPECT_EQ(decode_append(encode(call)).error().code(), Errc::invalid_argument);
 }
 
 TEST(Takeover, OwnerThatCannotProveItsLog_PassesADeadMemberOnlyWithMinInSyncAnswers) {
