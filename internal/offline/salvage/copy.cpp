@@ -8,6 +8,7 @@
 #include "internal/storage/datadir/names.h"
 #include "internal/storage/delivery/stored_state.h"
 #include "internal/storage/fanout_cursors/cursor_file.h"
+#include "internal/storage/fanout_cursors/cursor_rules.h"
 #include "internal/storage/transfer/staging_rules.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/hwm.h"
@@ -307,16 +308,21 @@ class Describer {
     }
   }
 
-  // A cursor that cannot be read may have copied nothing.
   void read_cursors() {
+    fanout::LinkRecords records;
     for (const std::string& name : names_) {
       if (!fanout::is_cursor_file_name(name)) continue;
       const auto bytes = small_file(name, kHwmFileBytesMax);
       const auto cursor = bytes && copy_.incarnation
                               ? fanout::decode_cursor_file(*bytes, *copy_.incarnation)
                               : std::nullopt;
-      copy_.uncopied_from = std::min(copy_.uncopied_from, cursor ? cursor->next : Offset(0));
+      if (cursor) {
+        records.cursors.push_back(*cursor);
+      } else {
+        records.damaged.push_back(name);
+      }
     }
+    copy_.uncopied_from = fanout::uncopied_from(records, fanout::presumed_links(records));
   }
 
   void set_acks(Offset frontier, const auto& runs) {

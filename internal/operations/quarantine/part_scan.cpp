@@ -37,19 +37,6 @@ bool is_about_segment(const Error& error) {
          error.code() != Errc::not_owner && error.code() != Errc::gone;
 }
 
-// Returns the offset from which a present child may lack the copy's records. The files alone cannot
-// tell: they may keep the cursor of a detached child, and lack that of an attached one. Blocking.
-Offset uncopied_from(FileSystem& fs, const ScanOrder& order) {
-  const auto files = fanout::read_link_files(fs, order.directory, order.to.incarnation);
-  Offset lowest(UINT64_MAX);
-  for (const fanout::PartitionLink& link : order.links) {
-    const auto* cursor = files ? fanout::cursor_of(files.value().records, link.id) : nullptr;
-    lowest =
-        std::min(lowest, cursor != nullptr ? cursor->next : link.attach_offset.value_or(Offset(0)));
-  }
-  return lowest;
-}
-
 }  // namespace
 
 // Consecutive items of the copy. The records of the log among them are from one segment, and
@@ -178,7 +165,11 @@ Task<Result<void>> PartScan::open() {
   }
   auto describe = [&fs = env_.fs, order = order_, hint = listing_.log] {
     Result<salvage::Copy> copy = salvage::describe_copy(fs, order.directory, hint);
-    if (copy) copy.value().uncopied_from = uncopied_from(fs, order);
+    if (!copy) return copy;
+    // The description has presumed the links from the files, but this node knows them.
+    const auto files = fanout::read_link_files(fs, order.directory, order.to.incarnation);
+    copy.value().uncopied_from =
+        fanout::uncopied_from(files ? files.value().records : fanout::LinkRecords(), order.links);
     return copy;
   };
   auto copy = co_await blocking(env_, "describe a quarantined copy", std::move(describe));

@@ -58,6 +58,24 @@ const FanoutCursor* cursor_of(const LinkRecords& records, const ChildLink& link)
   return at == records.cursors.end() ? nullptr : &*at;
 }
 
+Offset uncopied_from(const LinkRecords& records, const std::vector<PartitionLink>& links) {
+  Offset lowest(UINT64_MAX);
+  for (const PartitionLink& link : links) {
+    const FanoutCursor* cursor = cursor_of(records, link.id);
+    lowest =
+        std::min(lowest, cursor != nullptr ? cursor->next : link.attach_offset.value_or(Offset(0)));
+  }
+  return lowest;
+}
+
+std::vector<PartitionLink> presumed_links(const LinkRecords& records) {
+  // A damaged file stands for a link of which nothing is known.
+  std::vector<PartitionLink> links(records.damaged.size());
+  for (const FanoutCursor& cursor : records.cursors)
+    links.push_back({{cursor.child, to_hex16(cursor.epoch)}});
+  return links;
+}
+
 CursorStart cursor_start(const LinkRecords& records, const PartitionLink& link, Offset oldest,
                          Offset hwm) {
   using From = CursorStart::From;

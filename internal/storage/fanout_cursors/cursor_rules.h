@@ -42,6 +42,13 @@ struct LinkRecords {
 // Returns the cursor of this attachment, or null. A cursor of an earlier attachment does not count.
 const FanoutCursor* cursor_of(const LinkRecords& records, const ChildLink& link);
 
+// Returns the offset from which one of these links may lack the records of a copy with these files.
+// A link without a cursor may lack all records since it was attached.
+Offset uncopied_from(const LinkRecords& records, const std::vector<PartitionLink>& links);
+// Returns the links that the files suggest, for a reader without the metadata. The files may keep
+// the cursor of a detached child, and lack that of an attached one.
+std::vector<PartitionLink> presumed_links(const LinkRecords& records);
+
 struct CursorStart {
   enum class From : std::uint8_t {
     cursor,  // resume; records sent after the cursor was stored are sent again

@@ -25,6 +25,24 @@ CursorStart start(const LinkRecords& records, const ChildLink& link, std::uint64
   return cursor_start(records, {link, Offset(attach)}, kOldest, kHwm);
 }
 
+TEST(CursorRules, PresentLinks_LackTheRecordsFromTheirCursorsOrAttachOffsets) {
+  LinkRecords records;
+  records.cursors = {cursor(kA, 70), cursor(kB, 90)};
+  const auto lacked_by = [&](const PartitionLink& link) { return uncopied_from(records, {link}); };
+  EXPECT_EQ(uncopied_from(records, {}), Offset(UINT64_MAX));
+  EXPECT_EQ(lacked_by({kB, Offset(10)}), Offset(90));
+  EXPECT_EQ(lacked_by({kAgain, Offset(80)}), Offset(80));
+  EXPECT_EQ(lacked_by({kAgain}), Offset(0));
+}
+
+TEST(CursorRules, WithoutTheMetadata_EveryCursorFileCountsAsALink) {
+  LinkRecords records;
+  records.cursors = {cursor(kB, 90), cursor(kA, 70)};
+  EXPECT_EQ(uncopied_from(records, presumed_links(records)), Offset(70));
+  records.damaged = {cursor_file_name("orders-c")};
+  EXPECT_EQ(uncopied_from(records, presumed_links(records)), Offset(0));
+}
+
 TEST(CursorRules, CUR_7_CUR_9_CUR_10_LinkWithoutItsCursor_BeginsAtItsAttachOffset) {
   std::vector<LinkRecords> cases(5);
   cases[1].installed = {kAgain};
