@@ -46,7 +46,7 @@ void CommitRoom::Claim::count() {
 
 bool CommitRoom::Claim::is_known_to_fit(const storage::OpenPartition& partition) {
   if (bytes_ == 0) return true;
-  const auto* followers = dynamic_cast<const storage::FollowerRoom*>(partition.role.get());
+  const auto* followers = partition.role ? partition.role->follower_room() : nullptr;
   if (followers != nullptr && !followers->is_known_to_fit(demand())) return false;
   const auto volume = room_.volumes_.find(parent_path(partition.directory));
   if (volume == room_.volumes_.end() ||
@@ -60,7 +60,8 @@ Task<Result<void>> CommitRoom::Claim::measure(std::shared_ptr<storage::OpenParti
                                               bool frees) {
   is_for_drained_child_ = step_ == CommitStep::copy_to_child && frees &&
                           partition->delivery->stats().backlog() < kNearlyDrained;
-  const auto followers = std::dynamic_pointer_cast<storage::FollowerRoom>(partition->role);
+  const auto role = partition->role;  // the partition drops it when it closes
+  storage::FollowerRoom* const followers = role ? role->follower_room() : nullptr;
   if (followers && !followers->is_known_to_fit(demand())) co_await followers->ask_for_room();
   auto job = [&fs = room_.env_.fs, directory = partition->directory]() -> Result<Volume> {
     NARAD_TRY(const FileStat stat, fs.stat(directory));

@@ -1,6 +1,6 @@
 #pragma once
 // What the owner of a replicated partition knows about the room on its followers' disks. The
-// owner's ReplicaRole implements it. Runs on the node's loop.
+// owner's ReplicaRole provides it. Runs on the node's loop.
 #include <optional>
 #include <string>
 

@@ -42,6 +42,7 @@ class Deduplicator;
 namespace narad::storage {
 
 class ConfirmedLeases;
+class FollowerRoom;
 struct CarryState;
 
 // The work that the owner or a follower of a replicated partition does while it is open.
@@ -54,6 +55,8 @@ class ReplicaRole {
   virtual std::string why_waiting() const { return {}; }
   // Makes an owner compare its log and consumer state with its followers' again.
   virtual void call_followers() {}
+  // Returns what an owner knows about its followers' disks, which lives as long as this object.
+  virtual FollowerRoom* follower_room() { return nullptr; }
   // A commit was refused because the disk is nearly full. Another replica may have room.
   virtual void seek_room(const Error& why) {}
   // Makes the consumer state, as it is now, durable on every in-sync follower. Fails with
