@@ -58,7 +58,7 @@ std::vector<Candidate> candidates(const metastore::State& state, const datadir::
 Result<bool> is_old_log(FileSystem& fs, const Candidate& c) {
   const auto stored = datadir::read_topic_incarnation(fs, datadir::topic_path(c.disk, c.id.topic));
   if (!stored || stored.value() != c.row.incarnation) return false;
-  return holds_old_log(fs, datadir::partition_path(c.disk, c.id), c.row);
+  return holds_old_log(fs, datadir::partition_path(c.disk, c.id), c.row.log, c.row.used);
 }
 
 void log_failure(LogSink& log, const Candidate& c, const Error& error) {
@@ -69,16 +69,17 @@ void log_failure(LogSink& log, const Candidate& c, const Error& error) {
 
 }  // namespace
 
-Result<bool> holds_old_log(FileSystem& fs, const std::string& directory, const Assignment& row) {
-  if (row.log == LogId(0)) return false;
+Result<bool> holds_old_log(FileSystem& fs, const std::string& directory, LogId latest,
+                           bool must_exist) {
+  if (latest == LogId(0)) return false;
   const auto names = fs.list(directory);
   if (!names && names.error().code() == Errc::not_found) return false;
   if (!names) return names.error();
   NARAD_TRY(const auto stored, stored_log_id(fs, directory, names.value()));
-  if (stored) return *stored != row.log;
+  if (stored) return *stored != latest;
   // A crash while the new log is created leaves only a fresh segment. Any other file, such as a
   // consumer position, must not become part of the new log.
-  return !row.used && std::ranges::any_of(names.value(), [](const std::string& name) {
+  return !must_exist && std::ranges::any_of(names.value(), [](const std::string& name) {
     return !name.ends_with(seglog::kFreshSuffix);
   });
 }

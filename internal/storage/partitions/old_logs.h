@@ -8,10 +8,11 @@
 
 namespace narad::storage {
 
-// Returns whether the partition directory holds an old log. A directory without a readable log id
-// counts as one only while the new log is unused, because afterwards it may be the new log,
-// damaged. Blocking.
-Result<bool> holds_old_log(FileSystem& fs, const std::string& directory, const Assignment& row);
+// Returns whether the partition directory holds another log than `latest` (Assignment::log). A
+// directory without a readable log id counts as one only until the new log must exist, because
+// afterwards it may be the new log, damaged. Blocking.
+Result<bool> holds_old_log(FileSystem& fs, const std::string& directory, LogId latest,
+                           bool must_exist);
 
 // Quarantines the partition's directory on `disk`, logs that, and returns its new path. Blocking.
 // REQUIRES: holds_old_log(); the partition is closed; `row` comes from a state that has caught up

@@ -53,11 +53,40 @@ Error with_reset_advice(const Error& missing, const TopicPartition& id) {
           shell_command("narad cluster reset-partition", {id.topic, cat(id.partition)})));
 }
 
+// Maps an error from opening a log. Files that are gone or are another log's may come back.
+Error with_repair_advice(const Error& error) {
+  if (error.code() != Errc::not_found && error.code() != Errc::data_loss) return error;
+  return data_missing(cat(error.text(),
+                          ". Stop the node and run `narad fsck --repair` on all its disks, which "
+                          "repairs the partition or names the next step."));
+}
+
+// Returns whether `node` must find the partition's log, and may not create it. Only the owner
+// creates a log. An operator's promotion accepts that all records may be lost.
+bool log_must_exist(const Assignment& row, const std::string& node) {
+  const bool is_promoted = row.replicated() && row.promoted_epoch == row.owner_epoch;
+  return row.is_follower(node) || (row.used && !is_promoted);
+}
+
+// Returns the options that follow from the partition's files and their volume. Blocking.
+Result<PartitionOptions> read_log_options(FileSystem& fs, const std::string& directory,
+                                          const std::string& topic, Incarnation incarnation) {
+  NARAD_TRY(const auto state, delivery::read_stored_state(fs, directory, {incarnation.value()}));
+  PartitionOptions options;
+  options.directory = directory;
+  options.durable_below = state.reach();
+  options.may_be_durable_beyond = !state.ack_problems.empty();
+  if (const auto space = fs.space(topic))
+    options.segment_bytes_max = segment_bytes_on(space.value().total);
+  return options;
+}
+
 }  // namespace
 
 Result<PreparedDirectory> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
                                             const TopicPartition& id, const Assignment& row,
-                                            const metastore::State& view, bool caught_up,
+                                            bool must_exist, const metastore::State& view,
+                                            bool caught_up,
                                             std::span<const seglog::NewFile> new_files) {
   // Another incarnation may have left its directory, if its removal failed or is still pending.
   std::string quarantined;
@@ -73,7 +102,7 @@ Result<PreparedDirectory> prepare_directory(FileSystem& fs, LogSink& log, const 
     return unknown_incarnation_error(stored.error(), row.incarnation);
   }
   const std::string directory = datadir::partition_path(disk, id);
-  NARAD_TRY(const bool old, holds_old_log(fs, directory, row));
+  NARAD_TRY(const bool old, holds_old_log(fs, directory, row.log, must_exist));
   if (old && !caught_up) {
     return Error(Errc::unavailable,
                  cat(directory,
@@ -84,7 +113,7 @@ Result<PreparedDirectory> prepare_directory(FileSystem& fs, LogSink& log, const 
     NARAD_TRY(quarantine_old_log(fs, log, disk, id, row));
   }
   NARAD_TRY(bool there, exists(fs, directory));
-  if (row.used && !there) {
+  if (must_exist && !there) {
     return data_missing(cat(directory,
                             " is missing, but the partition has been used. Reattach the "
                             "disk, or restore the directory from a backup."));
@@ -468,12 +497,10 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
                                                               const datadir::Disk& disk,
                                                               TopicLock& lock,
                                                               TopicLock::Guard& guard) {
-  // Only the owner creates a log. An operator's promotion accepts that all records may be lost.
-  if (row.replicated() && row.promoted_epoch == row.owner_epoch) row.used = false;
-  if (row.is_follower(options_.node_id)) row.used = true;
+  const bool must_exist = log_must_exist(row, options_.node_id);
   if (const std::string why = why_unusable(disk); !why.empty()) co_return data_missing(why);
   // An operator who resets a partition has confirmed that the disk's data is lost.
-  const bool is_new = !row.used && row.log == LogId(0);
+  const bool is_new = !must_exist && row.log == LogId(0);
   if (is_new) {
     NARAD_CO_TRY(row.replicated() ? health_.check_mounted_for_replica(disk)
                                   : health_.check_mounted(disk));
@@ -489,20 +516,20 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   const bool was_replaced =
       stored &&
       stored.mapped() == TopicLock::Directory{row.incarnation, *row.disk_on(options_.node_id)};
-  auto prepare = [&fs = env_.fs, &log = env_.log, disk, id, row, is_new,
+  auto prepare = [&fs = env_.fs, &log = env_.log, disk, id, row, must_exist, is_new,
                   new_files = std::move(new_files), caught_up = metastore_.caught_up(),
                   view = metastore_.view()]() -> Result<PreparedDirectory> {
     if (is_new) {
       NARAD_TRY(check_topic_mounted(fs, disk, id.topic, row.owner_node, *view));
     }
-    return prepare_directory(fs, log, disk, id, row, *view, caught_up, new_files);
+    return prepare_directory(fs, log, disk, id, row, must_exist, *view, caught_up, new_files);
   };
   PreparedDirectory prepared;
   if (!was_replaced) {
     NARAD_CO_TRY(prepared, co_await blocking(env_, "partition directory", std::move(prepare)));
   }
   // The topic's other new partitions need not wait until this log is open.
-  if (!row.used) lock.report_ready(guard, {row.incarnation, *row.disk_on(options_.node_id)});
+  if (!must_exist) lock.report_ready(guard, {row.incarnation, *row.disk_on(options_.node_id)});
   if (!prepared.quarantined.empty()) {
     // Operator: The metastore has no record that the earlier topic of this name was deleted.
     // Salvage the copy.
@@ -511,25 +538,26 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   }
 
   auto from_disk = [&fs = env_.fs, directory, topic = datadir::topic_path(disk, id.topic),
-                    identity = row.incarnation.value()]() -> Result<PartitionOptions> {
-    NARAD_TRY(const auto state, delivery::read_stored_state(fs, directory, {identity}));
-    PartitionOptions options;
-    options.durable_below = state.reach();
-    options.may_be_durable_beyond = !state.ack_problems.empty();
-    if (const auto space = fs.space(topic))
-      options.segment_bytes_max = segment_bytes_on(space.value().total);
-    return options;
+                    incarnation = row.incarnation] {
+    return read_log_options(fs, directory, topic, incarnation);
   };
   auto found = co_await blocking(env_, "consumer state", std::move(from_disk));
   if (!found) co_return found.error().with_context(to_string(id));
 
   PartitionOptions options = std::move(found).value();
+  options.create_if_missing = !must_exist;
+  options.is_just_stored = prepared.has_new_files || was_replaced;
+  add_log_options(id, row, options);
+  auto log = co_await Partition::open(env_, std::move(options));
+  if (!log) co_return with_repair_advice(log.error());
+  co_return log;
+}
+
+void Partitions::add_log_options(const TopicPartition& id, const Assignment& row,
+                                 PartitionOptions& options) {
   options.dispatched = options_.dispatched;
-  options.directory = directory;
   options.name = id;
   options.incarnation = row.incarnation;
-  options.create_if_missing = !row.used;
-  options.is_just_stored = prepared.has_new_files || was_replaced;
   options.fresh_id = row.log;
   options.replicated = row.replicated();
   if (row.replicated()) options.repair = options_.repair;
@@ -542,21 +570,8 @@ Task<Result<std::shared_ptr<Partition>>> Partitions::open_log(TopicPartition id,
   if (options_.segment_is_old)
     options.segment_is_old = std::bind_front(options_.segment_is_old, id);
   options.remote = remote_records(id);
-  options.mark_unreadable = std::bind_front(&Partitions::mark_unreadable, this, id, directory);
-  auto log = co_await Partition::open(env_, std::move(options));
-  if (!log) {
-    const Error error = log.error();
-    // The files of a used partition are gone or are another log's: they may come back.
-    const bool missing = error.code() == Errc::not_found || error.code() == Errc::data_loss;
-    if (missing) {
-      co_return data_missing(
-          cat(error.text(),
-              ". Stop the node and run `narad fsck --repair` on all its disks, which repairs "
-              "the partition or names the next step."));
-    }
-    co_return error;
-  }
-  co_return log;
+  options.mark_unreadable =
+      std::bind_front(&Partitions::mark_unreadable, this, id, options.directory);
 }
 
 Task<Result<std::shared_ptr<OpenPartition>>> Partitions::open_files(

@@ -201,11 +201,13 @@ struct PreparedDirectory {
   std::string quarantined;     // the new path of another incarnation's topic directory, if any
   bool has_new_files = false;  // it was absent, and was created with them
 };
-// Makes the partition's directory ready to be opened under the assignment `row`. Blocking.
+// Makes the partition's directory ready to be opened under the assignment `row`. Fails with
+// `data_missing` if the log must exist and the directory does not. Blocking.
 // REQUIRES: the topic's lock.
 Result<PreparedDirectory> prepare_directory(FileSystem& fs, LogSink& log, const datadir::Disk& disk,
                                             const TopicPartition& id, const Assignment& row,
-                                            const metastore::State& view, bool caught_up,
+                                            bool must_exist, const metastore::State& view,
+                                            bool caught_up,
                                             std::span<const seglog::NewFile> new_files);
 
 // Clears the directory of `topic` so that another incarnation can use the name. `stored` is the
@@ -451,6 +453,8 @@ class Partitions {
   Task<Result<std::shared_ptr<Partition>>> open_log(TopicPartition id, Assignment row,
                                                     const datadir::Disk& disk, TopicLock& lock,
                                                     TopicLock::Guard& guard);
+  // Adds the options that follow from this node's settings and the assignment.
+  void add_log_options(const TopicPartition& id, const Assignment& row, PartitionOptions& options);
   void add_deduplicator(OpenPartition& opened);
   // Keeps the record from being freed. Returns whether its mark is stored.
   Task<bool> mark_unreadable(TopicPartition id, std::string directory, Offset offset);

@@ -148,7 +148,7 @@ Task<Result<LocalCopy>> StaleCopies::inspect(StaleCopy copy) {
   auto job = [&fs = env_.fs, directory = copy.directory, incarnation = copy.incarnation,
               row = now != nullptr ? *now : Assignment{}]() -> Result<LocalCopy> {
     // quarantine_old_logs() does nothing until this node has caught up, so it may have missed one.
-    NARAD_TRY(const bool old, storage::holds_old_log(fs, directory, row));
+    NARAD_TRY(const bool old, storage::holds_old_log(fs, directory, row.log, row.used));
     if (old) return Error(Errc::conflict, "it is from before a reset, and will be quarantined");
     return read_local_copy(fs, directory, incarnation);
   };
