@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <set>
 
-#include "internal/core/config/names.h"
 #include "internal/core/config/store_settings.h"
 #include "internal/core/model/feature_level.h"
 #include "internal/core/model/topics/topic.h"
 #include "pkg/base/ip_address.h"
+#include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
 namespace narad {
@@ -286,6 +286,53 @@ void validate_tiering(const Config& c, Problems& problems) {
   }
 }
 
+void validate_http(const Config& c, Problems& problems) {
+  const auto require = [&](bool holds, std::string problem) {
+    if (!holds) problems.push_back(std::move(problem));
+  };
+  const Nanos zero{0};
+  require(!blank(c.http.addr), "http.addr: must not be blank");
+  // Port 0 picks a free port for each listener, so the two addresses may then be equal.
+  require(c.http.addr != c.cluster.addr || c.http.addr.ends_with(":0"),
+          "http.addr: must differ from cluster.addr");
+  require(c.http.read_timeout > zero, "http.read_timeout: must be above 0");
+  require(c.http.write_timeout > zero, "http.write_timeout: must be above 0");
+  require(c.http.write_timeout > c.http.max_consume_wait,
+          "http.write_timeout: must be longer than http.max_consume_wait");
+  require(c.http.idle_timeout > zero, "http.idle_timeout: must be above 0");
+  require(c.http.shutdown_grace > zero && c.http.shutdown_grace >= c.http.max_consume_wait,
+          "http.shutdown_grace: must be above 0 and at least http.max_consume_wait");
+  require(c.http.max_consume_wait >= zero, "http.max_consume_wait: must not be negative");
+  require(c.http.max_header_bytes >= 1024, "http.max_header_bytes: must be at least 1024");
+  require(c.http.max_batch_bytes >= 1u << 20 && c.http.max_batch_bytes <= 1u << 30,
+          "http.max_batch_bytes: must be from 1048576 to 1073741824 (1 MiB to 1 GiB)");
+  require(c.http.tls_cert_file.empty() == c.http.tls_key_file.empty(),
+          "http.tls_cert_file and http.tls_key_file: give both or none");
+}
+
+void validate_storage(const Config& c, Problems& problems) {
+  const auto require = [&](bool holds, std::string problem) {
+    if (!holds) problems.push_back(std::move(problem));
+  };
+  require(!blank(c.storage.data_dir), "storage.data_dir: must not be blank");
+  require(one_of(c.storage.codec, {"none", "zstd"}), "storage.codec: use none or zstd");
+  require(one_of(c.storage.compression_level, {"fastest", "default", "better", "best"}),
+          "storage.compression_level: use fastest, default, better or best");
+  require(c.storage.idle_log_eviction_ms == 0 || c.storage.idle_log_eviction_ms >= 60'000,
+          "storage.idle_log_eviction_ms: use 0 (off) or at least 60000");
+  require(c.storage.consumer_offset_commit_interval_ms >= 10 &&
+              c.storage.consumer_offset_commit_interval_ms <= 60'000,
+          "storage.consumer_offset_commit_interval_ms: must be from 10 to 60000");
+  require(
+      c.storage.cold_retention_walk_ms == 0 || (c.storage.cold_retention_walk_ms >= 60'000 &&
+                                                c.storage.cold_retention_walk_ms <= kYearMillis),
+      "storage.cold_retention_walk_ms: use 0 (off), or from 60000 to 31536000000 (a year)");
+  require(c.storage.ordering_memory_bytes >= 1U << 20U,
+          "storage.ordering_memory_bytes: must be at least 1048576 (1 MiB)");
+  require(c.storage.fair_memory_bytes >= 1U << 20U,
+          "storage.fair_memory_bytes: must be at least 1048576 (1 MiB)");
+}
+
 void validate_timing(const Config& c, Problems& problems) {
   const auto require = [&](bool holds, std::string problem) {
     if (!holds) problems.push_back(std::move(problem));
@@ -313,24 +360,7 @@ std::vector<std::string> validate(Config& c) {
   const auto require = [&](bool holds, std::string problem) {
     if (!holds) problems.push_back(std::move(problem));
   };
-  const Nanos zero{0};
-  require(!blank(c.http.addr), "http.addr: must not be blank");
-  // Port 0 picks a free port for each listener, so the two addresses may then be equal.
-  require(c.http.addr != c.cluster.addr || c.http.addr.ends_with(":0"),
-          "http.addr: must differ from cluster.addr");
-  require(c.http.read_timeout > zero, "http.read_timeout: must be above 0");
-  require(c.http.write_timeout > zero, "http.write_timeout: must be above 0");
-  require(c.http.write_timeout > c.http.max_consume_wait,
-          "http.write_timeout: must be longer than http.max_consume_wait");
-  require(c.http.idle_timeout > zero, "http.idle_timeout: must be above 0");
-  require(c.http.shutdown_grace > zero && c.http.shutdown_grace >= c.http.max_consume_wait,
-          "http.shutdown_grace: must be above 0 and at least http.max_consume_wait");
-  require(c.http.max_consume_wait >= zero, "http.max_consume_wait: must not be negative");
-  require(c.http.max_header_bytes >= 1024, "http.max_header_bytes: must be at least 1024");
-  require(c.http.max_batch_bytes >= 1u << 20 && c.http.max_batch_bytes <= 1u << 30,
-          "http.max_batch_bytes: must be from 1048576 to 1073741824 (1 MiB to 1 GiB)");
-  require(c.http.tls_cert_file.empty() == c.http.tls_key_file.empty(),
-          "http.tls_cert_file and http.tls_key_file: give both or none");
+  validate_http(c, problems);
   require(!blank(c.cluster.addr), "cluster.addr: must not be blank");
   const std::string& zone = c.cluster.zone;
   require(zone.size() <= kZoneBytesMax && (zone.empty() || validate_topic_name(zone).has_value()),
@@ -345,24 +375,8 @@ std::vector<std::string> validate(Config& c) {
             "NARAD_CLUSTER_SECRET: required when cluster.peers is set and security is enabled; or "
             "name a file that holds the secret in cluster.secret_file");
   }
-  require(!blank(c.storage.data_dir), "storage.data_dir: must not be blank");
   c.storage.codec = lower_case(c.storage.codec);
-  require(one_of(c.storage.codec, {"none", "zstd"}), "storage.codec: use none or zstd");
-  require(one_of(c.storage.compression_level, {"fastest", "default", "better", "best"}),
-          "storage.compression_level: use fastest, default, better or best");
-  require(c.storage.idle_log_eviction_ms == 0 || c.storage.idle_log_eviction_ms >= 60'000,
-          "storage.idle_log_eviction_ms: use 0 (off) or at least 60000");
-  require(c.storage.consumer_offset_commit_interval_ms >= 10 &&
-              c.storage.consumer_offset_commit_interval_ms <= 60'000,
-          "storage.consumer_offset_commit_interval_ms: must be from 10 to 60000");
-  require(
-      c.storage.cold_retention_walk_ms == 0 || (c.storage.cold_retention_walk_ms >= 60'000 &&
-                                                c.storage.cold_retention_walk_ms <= kYearMillis),
-      "storage.cold_retention_walk_ms: use 0 (off), or from 60000 to 31536000000 (a year)");
-  require(c.storage.ordering_memory_bytes >= 1U << 20U,
-          "storage.ordering_memory_bytes: must be at least 1048576 (1 MiB)");
-  require(c.storage.fair_memory_bytes >= 1U << 20U,
-          "storage.fair_memory_bytes: must be at least 1048576 (1 MiB)");
+  validate_storage(c, problems);
   require(c.ingress.max_backlog_bytes >= 64u << 20,
           "ingress.max_backlog_bytes: must be at least 67108864 (64 MiB)");
   require(c.topic.max_partitions > 0, "topic.max_partitions: must be above 0");
