@@ -408,6 +408,16 @@ Task<Result<void>> Node::Impl::open_parts() {
   drain = std::make_unique<broker::Drain>(env, node_id, *metastore, data->root(),
                                           [this] { return undispatched(); });
   co_await drain->start();
+  open_broker();
+  open_admin();
+  start_dispatching();
+  fanout->start(*broker);
+  connect_backlog();
+  open_queues();
+  co_return ok();
+}
+
+void Node::Impl::open_broker() {
   broker::Broker::Parts parts{*metastore, *ingress,       *partitions, *local,
                               nullptr,    notifier.get(), drain.get()};
   if (plane) parts.remote = &plane->owners();
@@ -421,14 +431,8 @@ Task<Result<void>> Node::Impl::open_parts() {
   parts.on_consume_end = std::bind_front(&monitor::NodeMetrics::consumed, &publisher);
   parts.on_duplicates = monitor::duplicate_counter(registry);
   parts.make_room = std::bind_front(&freeing::Relief::make_room, relief.get());
-  broker = std::make_unique<broker::Broker>(env, node_id, std::move(parts),
+  broker = std::make_unique<broker::Broker>(env, data->identity().node_id, std::move(parts),
                                             [this] { return readiness(); });
-  open_admin();
-  start_dispatching();
-  fanout->start(*broker);
-  connect_backlog();
-  open_queues();
-  co_return ok();
 }
 
 void Node::Impl::connect_backlog() {

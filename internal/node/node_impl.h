@@ -83,6 +83,7 @@ struct Node::Impl {
   void open_queues();
   void connect_backlog();
   void open_freeing();
+  void open_broker();
   void open_admin();
   void start_dispatching();
   void start_loops();
@@ -93,6 +94,7 @@ struct Node::Impl {
   void become_ready();
   Task<void> stop();
   Task<void> close_parts();
+  void destroy_parts();
   void leave_cluster(const std::string& why);
 
   std::optional<std::uint64_t> undispatched() const {
@@ -126,6 +128,7 @@ struct Node::Impl {
   peer::Caller* peers() const { return plane ? &plane->caller() : nullptr; }
 
   api::Readiness readiness() const;
+  void add_partition_troubles(std::vector<std::string>& troubles) const;
   bool awaits_time();
   Task<bool> await_time(Deadline until);
   std::optional<UnixMillis> confirmed_time();

@@ -57,6 +57,28 @@ std::optional<UnixMillis> Node::Impl::confirmed_time() {
   return envs.clock().wall_millis();
 }
 
+void Node::Impl::add_partition_troubles(std::vector<std::string>& troubles) const {
+  constexpr std::size_t kAwaitingNamedMax = 3;
+  std::size_t awaiting = 0;
+  for (const auto& partition : partitions->open_now()) {
+    const storage::Standing standing = partition->standing();
+    if (standing.blocked) troubles.push_back(cat("leases: ", standing.blocked->text()));
+    const TopicPartition& id = partition->id;
+    const bool awaits = standing.awaited || (replicas && replicas->awaits_silent_member(id));
+    if (awaits && ++awaiting <= kAwaitingNamedMax) {
+      troubles.push_back(standing.awaited ? cat("consumers: ", standing.awaited->text())
+                                          : cat("consumers: partition ", to_string(id),
+                                                " takes no commits: ", replicas->why_waiting(id)));
+    }
+    if (partition->log->latched()) {
+      troubles.push_back(
+          cat("partition ", to_string(partition->id), ": ", partition->log->latched_text()));
+    }
+  }
+  if (awaiting > kAwaitingNamedMax)
+    troubles.push_back(cat("consumers: ", awaiting, " partitions wait in all"));
+}
+
 api::Readiness Node::Impl::readiness() const {
   api::Readiness r;
   const raftnode::Status replica = metastore ? metastore->raft_status() : raftnode::Status();
@@ -88,28 +110,7 @@ api::Readiness Node::Impl::readiness() const {
       r.waiting_for.push_back("ingress: " + stats.reason);
     }
   }
-  if (partitions) {
-    constexpr std::size_t kAwaitingNamedMax = 3;
-    std::size_t awaiting = 0;
-    for (const auto& partition : partitions->open_now()) {
-      const storage::Standing standing = partition->standing();
-      if (standing.blocked) r.waiting_for.push_back(cat("leases: ", standing.blocked->text()));
-      const TopicPartition& id = partition->id;
-      const bool awaits = standing.awaited || (replicas && replicas->awaits_silent_member(id));
-      if (awaits && ++awaiting <= kAwaitingNamedMax) {
-        r.waiting_for.push_back(standing.awaited
-                                    ? cat("consumers: ", standing.awaited->text())
-                                    : cat("consumers: partition ", to_string(id),
-                                          " takes no commits: ", replicas->why_waiting(id)));
-      }
-      if (partition->log->latched()) {
-        r.waiting_for.push_back(
-            cat("partition ", to_string(partition->id), ": ", partition->log->latched_text()));
-      }
-    }
-    if (awaiting > kAwaitingNamedMax)
-      r.waiting_for.push_back(cat("consumers: ", awaiting, " partitions wait in all"));
-  }
+  if (partitions) add_partition_troubles(r.waiting_for);
   if (options.certificates) {
     const UnixMillis now = env.clock.wall_millis();
     r.degraded = monitor::expired_certificates(options.certificates(), now);

@@ -108,6 +108,11 @@ Task<void> Node::Impl::close_parts() {
   }
   if (partitions) co_await partitions->close_all();
   if (metastore) co_await metastore->close();
+  destroy_parts();
+}
+
+// Destroys each part before those that it uses. REQUIRES: all are closed.
+void Node::Impl::destroy_parts() {
   listeners.reset();
   api.reset();
   metrics_listener.reset();
