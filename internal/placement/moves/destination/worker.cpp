@@ -593,97 +593,98 @@ Task<void> Worker::uninstall() {
 // ---- reports
 
 void Worker::log_notes() {
+  for (const Note note : machine_.take_notes()) log_note(note);
+}
+
+void Worker::log_note(Note note) {
   const std::string partition = to_string(key_.partition);
-  for (const Note note : machine_.take_notes()) {
-    switch (note) {
-      case Note::not_converged:
-        // Operator: The freeze [lasts longer than
-        // usual](operate/one-copy.md#moves). You can raise the
-        // throttle.
-        NARAD_LOG_WARN(env_.log,
-                       "move: pre-copy did not converge; freezing the source for the rest",
-                       {"partition", partition}, {"passes", machine_.passes()});
-        break;
-      case Note::no_token:
-        // Operator: Finish the [upgrade](operate/upgrade.md) before large moves.
-        NARAD_LOG_WARN(env_.log,
-                       "move: the source runs an older release without freeze tokens; continuing "
-                       "without a fence",
-                       {"partition", partition}, {"source", key_.source});
-        break;
-      case Note::hung:
-        // Operator: The move tries again. Check this node's disk and network.
-        NARAD_LOG_ERROR(env_.log,
-                        "move: no progress under the freeze; it was released so that the source "
-                        "can serve again",
-                        {"partition", partition}, {"why", machine_.last_error()});
-        break;
-      case Note::verify_failed:
-        // Operator: If it recurs, check the disks of both nodes.
-        NARAD_LOG_WARN(env_.log, "move: staged copy cannot be verified; copying all of it again",
-                       {"partition", partition}, {"why", machine_.last_error()});
-        break;
-      case Note::unverifiable:
-        // Operator: A live source keeps serving. See
-        // [`copy_unverifiable`](operate/troubleshooting.md#blocked-moves).
-        NARAD_LOG_ERROR(env_.log,
-                        "move: staged copy cannot be verified; not freezing the source again",
-                        {"partition", partition}, {"why", machine_.last_error()});
-        break;
-      case Note::copy_behind:
-        // Operator: Only the source's disk has `next_offset` up to `source_hwm`. See
-        // [`source_dead_copy_behind`](operate/troubleshooting.md#blocked-moves).
-        NARAD_LOG_ERROR(env_.log,
-                        "move: the source is dead and this node's copy is behind its last high "
-                        "watermark, so it cannot force-promote",
-                        {"partition", partition}, {"source", key_.source},
-                        {"next_offset", machine_.copy_end()},
-                        {"source_hwm", copier_.figures().highest_hwm});
-        break;
-      case Note::went_back:
-        // Operator: See [The source went back](operate/troubleshooting.md#blocked-moves).
-        NARAD_LOG_ERROR(env_.log,
-                        "move: the source no longer has data that was copied from it; the staged "
-                        "copy is kept (is the right disk mounted on the source?)",
-                        {"partition", partition}, {"source", key_.source},
-                        {"staged_hwm", copier_.figures().highest_hwm},
-                        {"why", machine_.last_error()});
-        break;
-      case Note::disk_full:
-        // Operator: Free space, add a node, or raise `moves.max_disk_percent`.
-        // `narad cluster explain` shows `no_room` if no other node can take the partition.
-        NARAD_LOG_WARN(env_.log, "move: not enough free space on this node; abandoning the move",
-                       {"partition", partition}, {"disk", context_.place.disk(key_.disk).path},
-                       {"why", machine_.last_error()});
-        break;
-      case Note::prepare_refused:
-        // Operator: Usually the topic was recreated, and this node has not caught up. The step is
-        // retried.
-        NARAD_LOG_WARN(env_.log, "move: the topic's directory cannot be prepared yet",
-                       {"partition", partition}, {"why", machine_.last_error()});
-        break;
-      case Note::flip_unresolved:
-        // Operator: This has lasted two minutes. The node keeps its copy until it knows the result.
-        // Make sure that the cluster has a leader.
-        NARAD_LOG_WARN(env_.log,
-                       "move: the ownership change is unconfirmed; no longer proposing it, and "
-                       "ending the freeze",
-                       {"partition", partition});
-        break;
-      case Note::keeps_failing:
-        // Operator: The move is blocked with `repeated_failure`. Fix `why`. The retries are not
-        // logged at this level.
-        NARAD_LOG_ERROR(env_.log, "move: blocked by an error that keeps recurring; still retrying",
-                        {"partition", partition}, {"source", key_.source},
-                        {"why", machine_.last_error()});
-        break;
-      case Note::uninstall_refused:
-        // Operator: The ownership did not change. The node later treats the copy as stale, and may
-        // quarantine it.
-        NARAD_LOG_WARN(env_.log, "move: cannot uninstall the copy; leaving it in place",
-                       {"partition", partition}, {"why", machine_.last_error()});
-        break;
-    }
+  switch (note) {
+    case Note::not_converged:
+      // Operator: The freeze [lasts longer than
+      // usual](operate/one-copy.md#moves). You can raise the
+      // throttle.
+      NARAD_LOG_WARN(env_.log, "move: pre-copy did not converge; freezing the source for the rest",
+                     {"partition", partition}, {"passes", machine_.passes()});
+      break;
+    case Note::no_token:
+      // Operator: Finish the [upgrade](operate/upgrade.md) before large moves.
+      NARAD_LOG_WARN(env_.log,
+                     "move: the source runs an older release without freeze tokens; continuing "
+                     "without a fence",
+                     {"partition", partition}, {"source", key_.source});
+      break;
+    case Note::hung:
+      // Operator: The move tries again. Check this node's disk and network.
+      NARAD_LOG_ERROR(env_.log,
+                      "move: no progress under the freeze; it was released so that the source "
+                      "can serve again",
+                      {"partition", partition}, {"why", machine_.last_error()});
+      break;
+    case Note::verify_failed:
+      // Operator: If it recurs, check the disks of both nodes.
+      NARAD_LOG_WARN(env_.log, "move: staged copy cannot be verified; copying all of it again",
+                     {"partition", partition}, {"why", machine_.last_error()});
+      break;
+    case Note::unverifiable:
+      // Operator: A live source keeps serving. See
+      // [`copy_unverifiable`](operate/troubleshooting.md#blocked-moves).
+      NARAD_LOG_ERROR(env_.log,
+                      "move: staged copy cannot be verified; not freezing the source again",
+                      {"partition", partition}, {"why", machine_.last_error()});
+      break;
+    case Note::copy_behind:
+      // Operator: Only the source's disk has `next_offset` up to `source_hwm`. See
+      // [`source_dead_copy_behind`](operate/troubleshooting.md#blocked-moves).
+      NARAD_LOG_ERROR(env_.log,
+                      "move: the source is dead and this node's copy is behind its last high "
+                      "watermark, so it cannot force-promote",
+                      {"partition", partition}, {"source", key_.source},
+                      {"next_offset", machine_.copy_end()},
+                      {"source_hwm", copier_.figures().highest_hwm});
+      break;
+    case Note::went_back:
+      // Operator: See [The source went back](operate/troubleshooting.md#blocked-moves).
+      NARAD_LOG_ERROR(env_.log,
+                      "move: the source no longer has data that was copied from it; the staged "
+                      "copy is kept (is the right disk mounted on the source?)",
+                      {"partition", partition}, {"source", key_.source},
+                      {"staged_hwm", copier_.figures().highest_hwm},
+                      {"why", machine_.last_error()});
+      break;
+    case Note::disk_full:
+      // Operator: Free space, add a node, or raise `moves.max_disk_percent`.
+      // `narad cluster explain` shows `no_room` if no other node can take the partition.
+      NARAD_LOG_WARN(env_.log, "move: not enough free space on this node; abandoning the move",
+                     {"partition", partition}, {"disk", context_.place.disk(key_.disk).path},
+                     {"why", machine_.last_error()});
+      break;
+    case Note::prepare_refused:
+      // Operator: Usually the topic was recreated, and this node has not caught up. The step is
+      // retried.
+      NARAD_LOG_WARN(env_.log, "move: the topic's directory cannot be prepared yet",
+                     {"partition", partition}, {"why", machine_.last_error()});
+      break;
+    case Note::flip_unresolved:
+      // Operator: This has lasted two minutes. The node keeps its copy until it knows the result.
+      // Make sure that the cluster has a leader.
+      NARAD_LOG_WARN(env_.log,
+                     "move: the ownership change is unconfirmed; no longer proposing it, and "
+                     "ending the freeze",
+                     {"partition", partition});
+      break;
+    case Note::keeps_failing:
+      // Operator: The move is blocked with `repeated_failure`. Fix `why`. The retries are not
+      // logged at this level.
+      NARAD_LOG_ERROR(env_.log, "move: blocked by an error that keeps recurring; still retrying",
+                      {"partition", partition}, {"source", key_.source},
+                      {"why", machine_.last_error()});
+      break;
+    case Note::uninstall_refused:
+      // Operator: The ownership did not change. The node later treats the copy as stale, and may
+      // quarantine it.
+      NARAD_LOG_WARN(env_.log, "move: cannot uninstall the copy; leaving it in place",
+                     {"partition", partition}, {"why", machine_.last_error()});
+      break;
   }
 }
 

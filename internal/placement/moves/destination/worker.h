@@ -173,6 +173,7 @@ class Worker final : private transfer::CopyControl {
   void fail_pass(const Error& error);
   void refuse_or_fail(const Error& error);
   void log_notes();
+  void log_note(Note note);
   Nanos now() const { return env_.clock.mono(); }
   Nanos jitter();
   std::uint64_t bytes_per_second() const;

@@ -54,6 +54,37 @@ struct OnDisk {
   Offset unexplained_below;
 };
 
+// `first` is the log's oldest offset, and `active` the path of its active segment. Blocking.
+Result<OnDisk> read_on_disk(FileSystem& fs, const std::string& directory, const MoveRef& move,
+                            Offset first, const std::string& active) {
+  NARAD_TRY(auto files, fanout::read_link_files(fs, directory, move.incarnation));
+  NARAD_TRY(auto unreadable, seglog::unreadable_marks(fs, directory));
+  Offset unexplained{0};
+  if (move.move_id == RaftIndex(0)) {
+    NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
+    unexplained = transfer::unexplained_below(names, first, files.marker);
+  }
+  return OnDisk{std::move(files), fs.stat(active), std::move(unreadable), unexplained};
+}
+
+// Takes the cursor files and the marker out of `found`.
+void set_side_files(Listing& listing, OnDisk& found) {
+  listing.cursors = std::move(found.beside.cursors);
+  listing.marker = std::move(found.beside.marker);
+  listing.unexplained_below = found.unexplained_below;
+  for (const Offset offset : found.unreadable) {
+    if (listing.unreadable.size() < Listing::kUnreadableMarksMax)
+      listing.unreadable.push_back(offset.value());
+  }
+}
+
+void set_times(Listing& listing, UnixMillis now) {
+  listing.listed_at = now;
+  if (!listing.marker) return;
+  const std::int64_t age = now.value() - listing.marker->installed_at.value();
+  listing.marker_age_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(age, 0));
+}
+
 }  // namespace
 
 Task<Result<storage::Pin>> SourcePartitions::open(MoveRef move) {
@@ -87,28 +118,13 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   const auto now = metastore_.view();
   listing.links = fanout::links_of(*now, move.partition.topic);
   const seglog::LogViewPtr earlier = pin->log->view();
-  auto beside = [&fs = env_.fs, directory = pin->directory, incarnation = move.incarnation,
-                 first = earlier->oldest(), outside_of_moves = move.move_id == RaftIndex(0),
-                 path = transfer::active_path(pin->directory, *earlier)]() -> Result<OnDisk> {
-    NARAD_TRY(auto files, fanout::read_link_files(fs, directory, incarnation));
-    NARAD_TRY(auto unreadable, seglog::unreadable_marks(fs, directory));
-    Offset unexplained{0};
-    if (outside_of_moves) {
-      NARAD_TRY(const std::vector<std::string> names, fs.list(directory));
-      unexplained = transfer::unexplained_below(names, first, files.marker);
-    }
-    return OnDisk{std::move(files), fs.stat(path), std::move(unreadable), unexplained};
+  auto beside = [&fs = env_.fs, directory = pin->directory, move, first = earlier->oldest(),
+                 active = transfer::active_path(pin->directory, *earlier)] {
+    return read_on_disk(fs, directory, move, first, active);
   };
   auto read = co_await blocking(env_, "move: what lies beside the log", std::move(beside));
   if (!read) co_return transfer::as_unavailable(read.error());
-  fanout::LinkFiles found = std::move(read.value().beside);
-  listing.cursors = std::move(found.cursors);
-  listing.marker = std::move(found.marker);
-  listing.unexplained_below = read.value().unexplained_below;
-  for (const Offset offset : read.value().unreadable) {
-    if (listing.unreadable.size() < Listing::kUnreadableMarksMax)
-      listing.unreadable.push_back(offset.value());
-  }
+  set_side_files(listing, read.value());
 
   // From memory, without suspending: positions, then the high watermark, then segments.
   const delivery::ConsumerPositions positions = pin->delivery->positions();
@@ -128,7 +144,7 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   transfer::list_segments(listing, *log);
   listing.bytes_per_second = pin->log->stats().bytes_per_second;
   if (move.move_id != RaftIndex(0)) {
-    listing.cursors = fanout::with_anchors(std::move(listing.cursors), found.records,
+    listing.cursors = fanout::with_anchors(std::move(listing.cursors), read.value().beside.records,
                                            fanout::partition_links(*now, move.partition),
                                            move.incarnation, pin->log->oldest(), log->hwm);
     if (frozen) pin->delivery->stored_leases().seal();
@@ -136,12 +152,7 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
     if (frozen) listing.leases = to_text(pin->delivery->stored_leases().journal().snapshot());
   }
 
-  const UnixMillis listed_at = env_.clock.wall_millis();
-  listing.listed_at = listed_at;
-  if (listing.marker) {
-    const std::int64_t age = listed_at.value() - listing.marker->installed_at.value();
-    listing.marker_age_ms = static_cast<std::uint64_t>(std::max<std::int64_t>(age, 0));
-  }
+  set_times(listing, env_.clock.wall_millis());
   Result<FileStat> active = std::move(read.value().active);
   if (log != earlier) {  // its age is to be that of its last listed record
     auto stat = [&fs = env_.fs, path = transfer::active_path(pin->directory, *log)] {
