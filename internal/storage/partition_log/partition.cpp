@@ -38,6 +38,33 @@ std::size_t size_of(const CommitBatch& batch) {
   return bytes;
 }
 
+// Reports the tail that recovery has cut off. Returns whether it had dispatched records.
+bool log_cut(Env& env, const PartitionOptions& options, const seglog::OpenReport& report) {
+  const std::string name = to_string(options.name);
+  bool dispatched = false;
+  for (const seglog::OriginMark& mark : report.cut_origins) {
+    dispatched |= options.dispatched && options.dispatched(mark.origin, mark.last);
+  }
+  if (dispatched) {
+    // Operator: The disk lost data that it had reported as synced. Replace it, and [restore from
+    // a backup](operate/stopped-backup.md).
+    NARAD_LOG_ERROR(
+        env.log,
+        "recovery truncated damaged records that the ingress WAL had already dispatched; they "
+        "are lost unless they went to another partition (bytes kept in the .cut file)",
+        {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
+        {"offset", report.cut_from}, {"directory", options.directory});
+  } else {
+    // Operator: Normal after a crash. The commit had not been confirmed.
+    NARAD_LOG_WARN(
+        env.log,
+        "recovery truncated a commit whose sync never completed (bytes kept in the .cut file)",
+        {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
+        {"offset", report.cut_from});
+  }
+  return dispatched;
+}
+
 // Returns whether the report shows that committed records are lost.
 bool log_open_report(Env& env, const PartitionOptions& options, const seglog::SegmentedLog& log) {
   const seglog::OpenReport& report = log.open_report();
@@ -63,29 +90,7 @@ bool log_open_report(Env& env, const PartitionOptions& options, const seglog::Se
     }
     return false;
   }
-  bool dispatched = false;
-  if (report.cut_bytes > 0) {
-    for (const seglog::OriginMark& mark : report.cut_origins) {
-      dispatched |= options.dispatched && options.dispatched(mark.origin, mark.last);
-    }
-    if (dispatched) {
-      // Operator: The disk lost data that it had reported as synced. Replace it, and [restore from
-      // a backup](operate/stopped-backup.md).
-      NARAD_LOG_ERROR(
-          env.log,
-          "recovery truncated damaged records that the ingress WAL had already dispatched; they "
-          "are lost unless they went to another partition (bytes kept in the .cut file)",
-          {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
-          {"offset", report.cut_from}, {"directory", options.directory});
-    } else {
-      // Operator: Normal after a crash. The commit had not been confirmed.
-      NARAD_LOG_WARN(
-          env.log,
-          "recovery truncated a commit whose sync never completed (bytes kept in the .cut file)",
-          {"partition", name}, {"byte", report.cut_at}, {"bytes", report.cut_bytes},
-          {"offset", report.cut_from});
-    }
-  }
+  const bool dispatched = report.cut_bytes > 0 && log_cut(env, options, report);
   for (const std::string& stray : report.strays) {
     // Operator: Find out which program wrote into the partition's directory.
     NARAD_LOG_ERROR(env.log,
