@@ -225,10 +225,7 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
     std::string().swap(request.body);  // assigning would keep the memory
     s.charge(0);
     if (!request.body_too_large || !admission.handler_refuses_large) {
-      auto refusal = refusal_of(body, parser, admission);
-      if (!refusal) co_return false;
-      s.report(about, *refusal);
-      co_await s.refuse(std::move(*refusal));
+      co_await s.refuse_body(about, refusal_of(body, parser, admission));
       co_return false;
     }
   }
@@ -258,14 +255,23 @@ Task<bool> Session::serve_request(const std::shared_ptr<Session>& self) {
   if (!must_close && !parser.is_http11()) response.headers.add("Connection", "keep-alive");
   const bool close = must_close || response.close || s.server_->draining;
   ConstBuffers answer = s.compose(response, about.method == Method::head, close);
-  if (s.server_->options.groups_writes && s.server_->sessions.size() > 1 &&
-      !s.server_->tasks.stopping()) {
-    co_await yield(s.server_->env);
-  }
+  if (s.groups_writes()) co_await yield(s.server_->env);
   if (!write_at_once(s.wire_->stream(), answer) && !co_await s.write(answer)) co_return false;
   s.answered();
   if (close) co_await s.linger_after_request(body == Body::too_large);
   co_return !close;
+}
+
+bool Session::groups_writes() const {
+  return server_->options.groups_writes && server_->sessions.size() > 1 &&
+         !server_->tasks.stopping();
+}
+
+// Without a response, the connection is just closed.
+Task<void> Session::refuse_body(Refusal about, std::optional<Response> response) {
+  if (!response) co_return;
+  report(about, *response);
+  co_await refuse(std::move(*response));
 }
 
 void Session::begin_handling(const Admission& admission, const Request& request) {

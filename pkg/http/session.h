@@ -80,9 +80,12 @@ class Session : public std::enable_shared_from_this<Session> {
                                       std::exception_ptr error);
   void answered();
   ConstBuffers compose(const Response& response, bool head_only, bool close);
+  // Whether a response should wait for those of other connections.
+  bool groups_writes() const;
   Task<bool> write(ConstBuffers answer);
   void report(Refusal about, const Response& response) const;
   Task<void> refuse(Response response);
+  Task<void> refuse_body(Refusal about, std::optional<Response> response);
   Task<void> linger(Nanos at_most);
   Task<void> linger_after_request(bool body_unread);
   void begin_closing(Nanos end);
