@@ -6,6 +6,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/base/utf8.h"
 #include "pkg/json/text.h"
 
 namespace narad::json {
@@ -39,31 +40,13 @@ namespace {
 
 constexpr std::size_t kTextBytesMax = std::size_t{1} << 30;
 
-void append_utf8(std::string& out, std::uint32_t c) {
-  if (c < 0x80) {
-    out += static_cast<char>(c);
-  } else if (c < 0x800) {
-    out += static_cast<char>(0xC0 | (c >> 6));
-    out += static_cast<char>(0x80 | (c & 63));
-  } else if (c < 0x10000) {
-    out += static_cast<char>(0xE0 | (c >> 12));
-    out += static_cast<char>(0x80 | ((c >> 6) & 63));
-    out += static_cast<char>(0x80 | (c & 63));
-  } else {
-    out += static_cast<char>(0xF0 | (c >> 18));
-    out += static_cast<char>(0x80 | ((c >> 12) & 63));
-    out += static_cast<char>(0x80 | ((c >> 6) & 63));
-    out += static_cast<char>(0x80 | (c & 63));
-  }
-}
-
 // Characters that end a number or a literal (true, false, null).
 bool ends_scalar(char c) {
   return c == ',' || c == ']' || c == '}' || c == ' ' || c == '\n' || c == '\t' || c == '\r';
 }
 
-std::uint32_t hex4(std::string_view s) {
-  std::uint32_t v = 0;
+char16_t hex4(std::string_view s) {
+  std::uint16_t v = 0;
   std::from_chars(s.data(), s.data() + 4, v, 16);
   return v;
 }
@@ -92,13 +75,13 @@ void append_unescaped(std::string& out, std::string_view s) {
         out += '\t';
         break;
       case 'u': {
-        std::uint32_t c = hex4(s.substr(i + 1));
+        const char16_t unit = hex4(s.substr(i + 1));
         i += 4;
-        if (c >= 0xD800 && c < 0xDC00) {
-          c = 0x10000 + ((c - 0xD800) << 10) + (hex4(s.substr(i + 3)) - 0xDC00);
-          i += 6;
-        }
-        append_utf8(out, c);
+        const auto pair = s.substr(i + 1).starts_with("\\u")
+                              ? join_surrogates(unit, hex4(s.substr(i + 3)))
+                              : std::nullopt;
+        if (pair) i += 6;
+        append_utf8(out, pair.value_or(unit));
         break;
       }
       default:
@@ -188,13 +171,7 @@ class TreeBuilder {
           for (i = escaped ? escape : quote; s[i] != '"';) i += s[i] == '\\' ? 2 : 1;
           ++i;
           const std::uint32_t id = add(Kind::string, begin, i);
-          if (escaped) {
-            auto& node = t.nodes[id];
-            node.escaped = true;
-            node.first = static_cast<std::uint32_t>(t.decoded.size());
-            append_unescaped(t.decoded, std::string_view(s).substr(begin + 1, i - begin - 2));
-            node.count = static_cast<std::uint32_t>(t.decoded.size()) - node.first;
-          }
+          if (escaped) decode(t, id);
           break;
         }
         default: {
@@ -210,6 +187,17 @@ class TreeBuilder {
   }
 
  private:
+  // Stores the text of a string that has escapes.
+  template <class Tree>
+  static void decode(Tree& t, std::uint32_t id) {
+    auto& node = t.nodes[id];
+    node.escaped = true;
+    node.first = static_cast<std::uint32_t>(t.decoded.size());
+    append_unescaped(t.decoded,
+                     std::string_view(t.text).substr(node.begin + 1, node.end - node.begin - 2));
+    node.count = static_cast<std::uint32_t>(t.decoded.size()) - node.first;
+  }
+
   template <class Tree>
   static void close(Tree& t, std::uint32_t id, std::span<const std::uint32_t> children) {
     auto& node = t.nodes[id];
