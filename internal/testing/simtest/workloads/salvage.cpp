@@ -48,6 +48,15 @@ std::vector<salvage::Record> records_below(sim::SimFs& image, const std::string&
   return records;
 }
 
+std::string why_refused(const std::vector<PartReport>& parts) {
+  std::string why = "it was refused after a salvage";
+  for (const PartReport& part : parts) {
+    why += cat("; ", part.stranded, " stranded, ", part.acked, " acked");
+    for (const std::string& gap : part.unreadable) why += cat(", unreadable: ", gap);
+  }
+  return why;
+}
+
 }  // namespace
 
 // ---- partitions whose data is gone -------------------------------------------------------------
@@ -232,14 +241,7 @@ void World::salvage_copy(int node, const QuarantinedCopy& copy) {
   if (!removal && removal.error().code() == Errc::not_found && existed && !exists())
     return reach_.hit(outcome);
   if (!removal) return failed("remove", removal.error().text());
-  if (!removal.value().removed) {
-    std::string why = "it was refused after a salvage";
-    for (const PartReport& part : removal.value().parts) {
-      why += cat("; ", part.stranded, " stranded, ", part.acked, " acked");
-      for (const std::string& gap : part.unreadable) why += cat(", unreadable: ", gap);
-    }
-    return failed("remove", why);
-  }
+  if (!removal.value().removed) return failed("remove", why_refused(removal.value().parts));
   reach_.hit(outcome);
 }
 
