@@ -229,6 +229,19 @@ R"(    "admin_password_file": "/etc/narad/admin-password",
 )", other_sections(cluster, node), "\n}\n");
 }
 
+constexpr std::string_view kHaproxyResolvers = R"(
+# The :dns servers find the nodes whose names could not be resolved at the start, or have new addresses.
+resolvers names
+    parse-resolv-conf
+    accepted_payload_size 4096
+    timeout resolve 5s
+    # While lookups fail, a server keeps its address, because giving it up would end its requests.
+    hold nx 24d
+    hold refused 24d
+    hold timeout 24d
+    hold other 24d
+)";
+
 std::string haproxy_config(const Description& cluster) {
   const auto poll = parse_duration(settings_of(cluster)["http.max_consume_wait"]);
   const auto minutes = 1 + std::chrono::ceil<std::chrono::minutes>(std::max<Nanos>(poll ? poll.value() : Nanos(0), Nanos(1))).count();
@@ -294,18 +307,7 @@ backend narad_ready
     option httpchk GET /readyz?for=proxy
     http-check expect status 200 error-status L7OKC
 )", checked_servers);
-  if (std::ranges::any_of(cluster.nodes, needs_name_server)) text += R"(
-# The :dns servers find the nodes whose names could not be resolved at the start, or have new addresses.
-resolvers names
-    parse-resolv-conf
-    accepted_payload_size 4096
-    timeout resolve 5s
-    # While lookups fail, a server keeps its address, because giving it up would end its requests.
-    hold nx 24d
-    hold refused 24d
-    hold timeout 24d
-    hold other 24d
-)";
+  if (std::ranges::any_of(cluster.nodes, needs_name_server)) text += kHaproxyResolvers;
   return cluster.sqs ? text + haproxy_sqs_config(cluster) : text;
 }
 
