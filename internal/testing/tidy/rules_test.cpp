@@ -211,12 +211,30 @@ TEST(TestNames, TooShortDisabledOrOverloadedNames_AreFound) {
   EXPECT_THAT(lines(check_test_names({{"pkg/x/x_test.cpp", text}})), ElementsAre(1, 4, 6));
 }
 
-TEST(LongFunctions, MoreThanAScreen_IsAdvised) {
-  std::string body;
-  for (std::size_t i = 0; i < kFunctionLinesMax; ++i) body += "  x();\n";
-  EXPECT_THAT(lines(advise_long_functions({{"pkg/x/x.cpp", "void f() {\n" + body + "}\n"}})),
-              ElementsAre(1));
-  EXPECT_THAT(advise_long_functions({{"pkg/x/x.cpp", "void f() {\n  x();\n}\n"}}), IsEmpty());
+// Returns a function body of that many lines.
+std::string body_of(std::size_t length, const std::string& statement = "if (x) y();") {
+  std::string body = "{\n";
+  for (std::size_t i = 2; i < length; ++i) body += statement + "\n";
+  return body + "}\n";
+}
+
+TEST(FunctionLengths, OneLineAboveTheLimit_IsNamedWhereverItIsDefined) {
+  for (const std::string head :
+       {"void f() ", "namespace n { class C { int f(D d = {}) const ", "C::C() : a_{1}, b_{2} "}) {
+    const auto found = [&](std::size_t length) {
+      return lines(check_function_lengths({{"pkg/x/x.cpp", head + body_of(length)}}));
+    };
+    EXPECT_THAT(found(kFunctionLinesMax), IsEmpty()) << head;
+    EXPECT_THAT(found(kFunctionLinesMax + 1), ElementsAre(1)) << head;
+  }
+}
+
+TEST(FunctionLengths, TablesTestsAndClasses_MayBeLonger) {
+  EXPECT_THAT(check_function_lengths(
+                  {{"pkg/x/x.cpp", "void f() " + body_of(99, "add(1);")},
+                   {"pkg/x/x_test.cpp", "void f() " + body_of(99)},
+                   {"pkg/x/x.h", "void f(); class C " + body_of(99, "void g() { if (x) y(); }")}}),
+              IsEmpty());
 }
 
 TEST(Metrics, FamilyThatIsOnlyMentioned_IsNamed) {

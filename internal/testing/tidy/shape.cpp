@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cctype>
 #include <set>
+#include <span>
 
 #include "internal/testing/tidy/tidy.h"
 #include "pkg/base/text.h"
@@ -89,6 +90,45 @@ bool starts_a_path(std::string_view line, std::string_view directory) {
     if (at == 0 || std::isalnum(static_cast<unsigned char>(line[at - 1])) == 0) return true;
   }
   return false;
+}
+
+// Returns the index of the bracket that closes the one at `at`, or else the last index.
+std::size_t closing_bracket(std::span<const Token> tokens, std::size_t at) {
+  const std::string_view open = tokens[at].text, close = open == "(" ? ")" : "}";
+  for (int depth = 0; at + 1 < tokens.size(); ++at) {
+    if (tokens[at].text == open) ++depth;
+    if (tokens[at].text == close && --depth == 0) break;
+  }
+  return at;
+}
+
+// Returns the outermost blocks whose declarations have parentheses, with their braces.
+std::vector<std::span<const Token>> function_bodies(std::span<const Token> tokens) {
+  std::vector<std::span<const Token>> bodies;
+  bool has_parameters = false;
+  for (std::size_t at = 0; at < tokens.size(); ++at) {
+    const std::string_view text = tokens[at].text;
+    if (text == "(") {
+      at = closing_bracket(tokens, at);
+      has_parameters = true;
+    } else if (text == "{" && has_parameters) {
+      const std::size_t end = closing_bracket(tokens, at);
+      bodies.push_back(tokens.subspan(at, end - at + 1));
+      at = end;
+      // The braces may have initialised a member, and then the constructor's body follows.
+      has_parameters =
+          at + 1 < tokens.size() && (tokens[at + 1].text == "," || tokens[at + 1].text == "{");
+    } else if (text == ";" || text == "}") {
+      has_parameters = false;
+    }
+  }
+  return bodies;
+}
+
+bool is_table(std::span<const Token> body) {
+  constexpr std::string_view kControl[] = {"if",       "for",       "while",
+                                           "co_await", "NARAD_TRY", "NARAD_CO_TRY"};
+  return std::ranges::find_first_of(body, kControl, {}, &Token::text) == body.end();
 }
 
 }  // namespace
@@ -185,25 +225,17 @@ Findings check_test_names(const Tree& tree) {
   return out;
 }
 
-Findings advise_long_functions(const Tree& tree) {
+Findings check_function_lengths(const Tree& tree) {
   Findings out;
   for (const SourceFile& file : tree) {
-    if (!is_cpp(file.path)) continue;
-    std::size_t number = 0;
-    std::size_t begin = 0;
-    // Formatted code closes a function of a namespace with a '}' in the first column.
-    for (std::string_view line : lines_of(file.text)) {
-      ++number;
-      bool first_column = !line.empty() && line[0] != ' ' && line[0] != '#' && line[0] != '/';
-      if (!first_column) continue;
-      if (line.ends_with("{") && line.find('(') != std::string_view::npos) begin = number;
-      if (line == "}" && begin != 0) {
-        std::size_t length = number - begin + 1;
-        if (length > kFunctionLinesMax) {
-          out.push_back({file.path, begin, "long-function", cat(length, " lines")});
-        }
-        begin = 0;
-      }
+    if (!is_cpp(file.path) || is_test(file.path) || file.path.ends_with("_fuzz.cpp")) continue;
+    const std::string code = code_only(file.text);
+    const std::vector<Token> tokens = tokens_of(code);
+    for (const std::span<const Token> body : function_bodies(tokens)) {
+      const std::size_t lines = body.back().line - body.front().line + 1;
+      if (lines <= kFunctionLinesMax || is_table(body)) continue;
+      out.push_back({file.path, body.front().line, "long-function",
+                     cat(lines, " lines; split it into functions of at most ", kFunctionLinesMax)});
     }
   }
   return out;

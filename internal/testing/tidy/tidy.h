@@ -131,8 +131,9 @@ Findings check_links(const Tree& tree);
 Findings check_metrics(const Tree& tree);
 
 inline constexpr std::size_t kFunctionLinesMax = 70;
-// Finds functions longer than kFunctionLinesMax. Advisory only.
-Findings advise_long_functions(const Tree& tree);
+// Outside tests, a function has at most kFunctionLinesMax lines, unless it is a table: a list or a
+// switch without conditions, loops, waits or early errors.
+Findings check_function_lengths(const Tree& tree);
 
 // ---- requirements ---------------------------------------------------------------------------
 

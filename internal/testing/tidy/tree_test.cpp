@@ -7,7 +7,6 @@
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <iostream>
 #include <sstream>
 
 #include "internal/testing/tidy/tidy.h"
@@ -135,7 +134,9 @@ TEST(Repository, Links_LeadToFilesAndHeadings) {
 
 TEST(Repository, Metrics_AreAllFed) { EXPECT_EQ(to_text(check_metrics(tree())), ""); }
 
-TEST(Repository, LongFunctions_AreReported) { std::cout << to_text(advise_long_functions(tree())); }
+TEST(Repository, Functions_KeepToTheirLength) {
+  EXPECT_EQ(to_text(check_function_lengths(tree())), "");
+}
 
 TEST(Repository, Requirements_AreEachCarriedByATestAndNoOthersAre) {
   Coverage coverage = cover_requirements(tree(), slurp("testdata/requirements.txt"));
