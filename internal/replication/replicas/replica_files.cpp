@@ -65,9 +65,7 @@ Result<datadir::Disk> usable_disk(const Context& context, const std::string& id)
 }
 
 storage::Partitions::Work beginning_of(const Context& context, const Row& row, NewReplica replica) {
-  Assignment unused = *row;
-  unused.used = false;
-  return [&log = context.env.log, r = std::move(replica), unused, view = row.view,
+  return [&log = context.env.log, r = std::move(replica), assignment = *row, view = row.view,
           self = context.node_id,
           caught_up = context.metastore.caught_up()](FileSystem& fs) -> Result<std::string> {
     NARAD_TRY(storage::check_topic_mounted(fs, r.disk, r.id.topic, self, *view));
@@ -76,7 +74,8 @@ storage::Partitions::Work beginning_of(const Context& context, const Row& row, N
       NARAD_TRY(files, seglog::files_of_new_replica(r.log, r.first));
     }
     NARAD_TRY(const storage::PreparedDirectory prepared,
-              storage::prepare_directory(fs, log, r.disk, r.id, unused, *view, caught_up, files));
+              storage::prepare_directory(fs, log, r.disk, r.id, assignment, false, *view, caught_up,
+                                         files));
     if (prepared.has_new_files) return std::string();
     NARAD_TRY(set_aside(fs, log, r.disk, r.id, r.old));
     const std::string directory = datadir::partition_path(r.disk, r.id);
