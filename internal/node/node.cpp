@@ -394,9 +394,10 @@ Task<Result<void>> Node::Impl::open_parts() {
   open_freeing();
   wal_wait = std::make_unique<queue_admin::WalWait>(
       env, *ingress, [this] { return dispatcher.get(); },
-      [this] { return mirrors && mirrors->may_repeat(); });
+      [this] { return mirrors && mirrors->may_repeat(); },
+      std::bind_front(&Impl::await_mirror, this));
   if (plane) {
-    wal_wait->add_route(plane->server());
+    wal_wait->add_routes(plane->server());
     admin::MemberBarrier::add_route(plane->server(), *metastore);
     restore = std::make_unique<rollback_watch::RestoreWatch>(
         env, rollback_watch::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress,
@@ -559,6 +560,16 @@ Result<void> Node::Impl::may_mirror() {
   if (std::string why = why_unfit(); !why.empty()) return Error(Errc::unavailable, std::move(why));
   NARAD_TRY(const broker::Drain::Admitted admitted, drain->admit());
   return ok();
+}
+
+// An empty mirror proves nothing if this node may have lost its files unnoticed by the cluster.
+Task<Result<std::uint64_t>> Node::Impl::await_mirror(wire::WalWaitCall call) {
+  const auto self = metastore->view()->members.get(node_id());
+  if (!mirrors || !self || self->disks.empty() || self->disks.front() != data->disks().front().id)
+    co_return Error(Errc::unavailable, "the cluster has not recorded its first disk");
+  if (!restore || !restore->found_no_loss())
+    co_return Error(Errc::unavailable, "it may have been restored from a snapshot");
+  co_return co_await mirrors->await_dispatched(std::move(call));
 }
 
 void Node::Impl::open_monitor() {

@@ -102,6 +102,7 @@ fails 2 narad cluster restore good --check --append
 narad cluster restore good --dry-run >/dev/null
 fails 1 narad topic info orders
 narad cluster restore good >/dev/null
+narad topic add single --replication-factor 1
 kill -9 ${pid[3]}
 fails 1 narad cluster backup whole --retry-for 0
 fails 1 narad cluster backup part --retry-for 0 --partial

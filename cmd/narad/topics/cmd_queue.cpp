@@ -271,7 +271,8 @@ CommandSpec topic_purge_command() {
               "ones, so that no consumer gets it. The command shows the count and asks first. The "
               "topic keeps its settings, and fan-out children keep their copies. It cannot be "
               "undone: a topic with --keep-acked may free the messages at once.\n\n"
-              "If a node that may hold messages is down, nothing is purged unless you give "
+              "If a node that may hold the only copy of a message is down, nothing is purged "
+              "unless you give "
               "--partial.\n\n"
               "The exit status is 1 if the purge, or the count of a dry run, is incomplete.",
           .flags =

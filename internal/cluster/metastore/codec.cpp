@@ -162,6 +162,7 @@ void describe(Member& m, json::Table& f) {
   f.optional("zone", m.zone);
   f.optional("outlived", m.outlived);
   f.optional("store_fault", m.store_fault);
+  f.optional("first_disk_since", m.first_disk_since);
   f("changed_at", m.changed_at);
 }
 

@@ -82,12 +82,15 @@ struct Member {
   // Its rack or zone. A member without one shares a zone with no
   // other.
   std::string zone = {};
-  // It has dispatched every record that it can have shared with the members that were removed up to
-  // this entry.
+  // It has dispatched every record that its WAL and its mirror held at this entry
+  // (rules/wal_copies.h).
   RaftIndex outlived{0};
   // Its fault with the object store (model/store_writer.h), or empty. Stored while a topic is
   // tiered.
   std::string store_fault = {};
+  // The entry from which its first disk, with its WAL and its mirror, has been the same. It is 0 if
+  // that disk is known to be the original one.
+  RaftIndex first_disk_since{0};
 
   bool lacks_store() const { return store_fault::refuses(store_fault); }
   std::string_view key() const { return id; }
@@ -127,7 +130,7 @@ struct Tombstone {
   std::string id;
   RaftIndex removed_at{0};   // entry that removed it
   UnixMillis removed_ms{0};  // by the leader's clock; for display only
-  bool was_empty = false;    // it left alive, after a drain
+  bool was_empty = false;    // it left alive, after a drain, and had lost no record
   std::string_view key() const { return id; }
   friend bool operator==(const Tombstone&, const Tombstone&) = default;
 };

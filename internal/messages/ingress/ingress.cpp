@@ -250,6 +250,7 @@ Task<void> Ingress::Impl::write_group() {
   std::swap(open_group->frames, spare);
   open_group->messages.reserve(std::min<std::size_t>(group->messages.size(), 4096));
   flying = group->frames.size();
+  flying_records = group->messages.size();
   struct Done {
     Result<Sequence> first;
     WriterState writer;
@@ -279,6 +280,7 @@ Task<void> Ingress::Impl::write_group() {
   last_write = env.clock.mono() - began;
   if (o.timed) o.timed(last_write, flying);
   flying = 0;
+  flying_records = 0;
   if (group->frames.capacity() <= kSpareBytesMax) {
     std::swap(spare, group->frames);
     spare.clear();
@@ -527,6 +529,7 @@ Claim Ingress::claim(OriginId origin) const {
 Sequence Ingress::stored_checkpoint() const { return impl_->stored; }
 Sequence Ingress::checkpoint() const { return impl_->checkpoint; }
 Sequence Ingress::durable_end() const { return impl_->durable_end; }
+Sequence Ingress::written_end() const { return impl_->durable_end.plus(impl_->flying_records); }
 Event& Ingress::changed() { return impl_->changed; }
 
 Task<Result<WalRange>> Ingress::read(Sequence from, std::size_t records_max,

@@ -142,6 +142,8 @@ class Ingress {
   // Returns whether the last process left a valid stop record. REQUIRES: is_open().
   bool follows_orderly_stop() const;
   Claim claim(OriginId origin) const;
+  // Returns the end of the records that are durable or are being written.
+  Sequence written_end() const;
   // Returns the sequence from which a restart would dispatch.
   Sequence stored_checkpoint() const;
 

@@ -162,6 +162,7 @@ struct Ingress::Impl {
   Sequence stored{1};      // durable checkpoint
   Sequence stored_end{0};  // its Checkpoint::durable_end
   Sequence durable_end{1};
+  std::size_t flying_records = 0;    // from `durable_end` on
   std::deque<DurableRecord> recent;  // the newest durable records, without a gap
   std::uint64_t recent_bytes = 0;
   ReadPosition read_position;

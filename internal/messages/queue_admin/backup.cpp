@@ -108,7 +108,8 @@ Task<Result<TopicBackupState>> Service::backup_ends(std::string topic) {
   // This node must know every member, and afterwards every partition that has got a message.
   NARAD_CO_TRY(const metastore::TopicRowPtr row, co_await current_topic(topic));
   std::uint64_t repeats = 0;
-  messages::PurgeReport wals = co_await empty_wals(row->topic, kBackupWalWait, &repeats);
+  messages::PurgeReport wals =
+      co_await empty_wals(row->topic, kBackupWalWait, Absent::mirrors_vouch, &repeats);
   if ((repeats & wire::kMirrorMayRepeat) != 0)
     wals.obstacles.emplace_back("a mirror holds messages that their node does not vouch for");
   NARAD_CO_TRY(TopicBackupState out, co_await read_for_backup(std::move(topic), BackupPart::end));

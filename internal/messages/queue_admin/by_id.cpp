@@ -110,7 +110,8 @@ Task<Service::Located> Service::search_accepted(const Topic& topic, std::optiona
   // This node must know every member, and afterwards every partition that has got a message.
   Result<void> current = co_await uses_.broker.catch_up();
   std::uint64_t repeats = 0;
-  messages::PurgeReport wals = co_await empty_wals(topic, kSearchWalWait, &repeats);
+  messages::PurgeReport wals =
+      co_await empty_wals(topic, kSearchWalWait, Absent::is_obstacle, &repeats);
   if (current) current = co_await uses_.broker.catch_up();
   Located out = co_await search_topic(topic, only, std::move(search));
   out.repeats = repeats;

@@ -47,49 +47,8 @@ Error refused_purge(const std::vector<std::string>& obstacles) {
 
 }  // namespace
 
-Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWaitCall call) {
-  NARAD_CO_TRY(owners_.check_reachable(node));
-  if (node == node_id_) co_return co_await uses_.wal.wait(std::move(call));
-  const Nanos wait = std::chrono::milliseconds(call.wait_ms);
-  const Nanos margin =
-      std::clamp<Nanos>(wait / 2, std::chrono::seconds(1), broker::rpc::kReadDeadline);
-  co_return co_await uses_.remote->ask(std::move(node), broker::rpc::kWalWait, std::move(call),
-                                       wait + margin);
-}
-
-Task<messages::PurgeReport> Service::empty_wals(const Topic& topic, std::chrono::milliseconds wait,
-                                                std::uint64_t* repeats) {
-  if (topic.ordering.deduplicates()) co_return messages::PurgeReport();  // it bypasses them
-  std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers{{node_id_, nullptr}};
-  uses_.metastore.view()->members.for_each([&](const auto& member) { answers[member->id]; });
-  const wire::WalWaitCall call{topic.name, topic.incarnation,
-                               static_cast<std::uint32_t>(wait.count()), repeats != nullptr};
-  ConcurrentTasks calls(env_);
-  for (auto& [node, answer] : answers) answer = calls.add(wait_for_wal(node, call));
-  co_await calls.run();
-  messages::PurgeReport report;
-  for (const auto& [node, answer] : answers) {
-    Result<std::uint64_t> left = answer->value();
-    if (left && call.asks_for_repeats) {
-      constexpr std::uint64_t kBits = wire::kMirrorMayRepeat | wire::kWalMayRepeat;
-      *repeats |= left.value() & kBits;
-      left.value() &= ~kBits;
-    }
-    if (!left) {
-      report.obstacles.push_back(
-          cat("the ingress WAL of node ", node, " may hold messages (", left.error().text(), ")"));
-    } else if (left.value() > 0) {
-      report.messages += left.value();
-      report.obstacles.push_back(cat("the ingress WAL of node ", node, " still holds ",
-                                     counted(left.value(), "message"),
-                                     " for partitions that take no commits"));
-    }
-  }
-  co_return report;
-}
-
 Task<messages::PurgeReport> Service::undispatched(metastore::TopicRowPtr topic) {
-  co_return co_await empty_wals(topic->topic, kDryRunWalWait);
+  co_return co_await empty_wals(topic->topic, kDryRunWalWait, Absent::mirrors_vouch);
 }
 
 Task<messages::PurgeReport> Service::count_backlog(const Topic& topic) {
@@ -124,8 +83,8 @@ Task<messages::PurgeReport> Service::purge_delayed(const Topic& child,
                                                    messages::PurgeRequest request) {
   const metastore::TopicRowPtr parent = uses_.metastore.view()->topics.get(child.parent);
   if (child.fanout_delay_ms == 0 || !parent) co_return messages::PurgeReport();
-  messages::PurgeReport report =
-      co_await empty_wals(parent->topic, request.dry_run ? kDryRunWalWait : kWalWait);
+  messages::PurgeReport report = co_await empty_wals(
+      parent->topic, request.dry_run ? kDryRunWalWait : kWalWait, Absent::mirrors_vouch);
   const auto stopped_by = [&](const Error& why) {
     report.obstacles.push_back(
         cat("messages may wait in the parent ", child.parent, " (", why.text(), ")"));
@@ -188,7 +147,8 @@ Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
   messages::PurgeReport report = co_await count_backlog(topic);
   const bool refuses = !request.dry_run && !request.partial;
   if (refuses && !report.obstacles.empty()) co_return refused_purge(report.obstacles);
-  report = co_await empty_wals(topic, request.dry_run ? kDryRunWalWait : kWalWait);
+  report = co_await empty_wals(topic, request.dry_run ? kDryRunWalWait : kWalWait,
+                               Absent::mirrors_vouch);
   if (refuses && !report.obstacles.empty()) co_return refused_purge(report.obstacles);
   if (!request.dry_run) report.messages = 0;
   const metastore::TopicRowPtr linked = uses_.metastore.view()->topics.get(topic.name);

@@ -126,9 +126,17 @@ class Service final : public messages::Queues {
   // Checks the topic as it is now. Call it after a barrier.
   Result<void> check_protection(const Topic& topic, ProtectionRule rule) const;
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
+  Task<Result<std::uint64_t>> wait_for_mirror(std::string node, wire::WalWaitCall call);
+  // Succeeds if the other members prove that each message of the topic that `absent` has confirmed
+  // is dispatched.
+  Task<Result<void>> vouch_for(const Topic& topic, std::string absent,
+                               std::chrono::milliseconds wait);
+  // What becomes of a node that does not respond. Its WAL may repeat messages even if its mirrors
+  // vouch for it.
+  enum class Absent : std::uint8_t { is_obstacle, mirrors_vouch };
   // Counts the messages that the WALs still hold after `wait`, and notes the nodes that hold any.
   Task<messages::PurgeReport> empty_wals(const Topic& topic, std::chrono::milliseconds wait,
-                                         std::uint64_t* repeats = nullptr);
+                                         Absent absent, std::uint64_t* repeats = nullptr);
   // Counts the backlog of the partitions, and notes those whose owners do not report.
   Task<messages::PurgeReport> count_backlog(const Topic& topic);
   // Counts the messages that wait in the parent of a delay child. Unless it is a dry run, it drops

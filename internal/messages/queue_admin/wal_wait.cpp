@@ -8,8 +8,9 @@
 
 namespace narad::queue_admin {
 
-void WalWait::add_route(peer::Server& server) {
+void WalWait::add_routes(peer::Server& server) {
   peer::serve(server, broker::rpc::kWalWait, std::bind_front(&WalWait::wait, this));
+  peer::serve(server, broker::rpc::kMirrorWait, std::bind_front(&WalWait::wait_for_mirror, this));
 }
 
 Task<Result<std::uint64_t>> WalWait::wait(wire::WalWaitCall call) {

@@ -1,6 +1,7 @@
 #pragma once
-// WalWait tells a purge when this node's ingress WAL has dispatched the messages that it had
-// accepted for a topic. Owned by the node; runs on its loop.
+// WalWait tells a purge or a backup when the messages of a topic that are in this node's ingress
+// WAL, or in its mirror, are dispatched. Owned by the node; runs on its loop.
+#include <cstdint>
 #include <functional>
 
 #include "internal/core/wire/queue_messages.h"
@@ -21,24 +22,32 @@ namespace narad::queue_admin {
 
 class WalWait {
  public:
+  using Wait = std::function<Task<Result<std::uint64_t>>(wire::WalWaitCall)>;
+
   // `ingress` outlives this object. `dispatcher` returns null until there is one.
   WalWait(Env& env, const ingress::Ingress& ingress,
           std::function<const dispatch::Dispatcher*()> dispatcher,
-          std::function<bool()> mirror_may_repeat)
+          std::function<bool()> mirror_may_repeat, Wait mirror_wait)
       : env_(env),
         ingress_(ingress),
         dispatcher_(std::move(dispatcher)),
-        mirror_may_repeat_(std::move(mirror_may_repeat)) {}
+        mirror_may_repeat_(std::move(mirror_may_repeat)),
+        mirror_wait_(std::move(mirror_wait)) {}
 
-  void add_route(peer::Server& server);
+  void add_routes(peer::Server& server);
   // See wire::WalWaitCall. Fails with unavailable if the WAL is not open.
   Task<Result<std::uint64_t>> wait(wire::WalWaitCall call);
+  // The same for the records that this node mirrors. The result is 0 only if none is left.
+  Task<Result<std::uint64_t>> wait_for_mirror(wire::WalWaitCall call) const {
+    return mirror_wait_(std::move(call));
+  }
 
  private:
   Env& env_;
   const ingress::Ingress& ingress_;
   const std::function<const dispatch::Dispatcher*()> dispatcher_;
   const std::function<bool()> mirror_may_repeat_;
+  const Wait mirror_wait_;
 };
 
 }  // namespace narad::queue_admin

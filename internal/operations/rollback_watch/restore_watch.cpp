@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/cluster/peer/rpc.h"
 #include "internal/core/model/disks/data_missing.h"
 #include "internal/core/wire/broker_messages.h"
 #include "pkg/seglog/hwm.h"
@@ -11,8 +12,13 @@
 namespace narad::rollback_watch {
 namespace {
 
-constexpr std::string_view kPath = "/peer/v1/progress";
-constexpr Nanos kCallDeadline = std::chrono::seconds(2);
+// The request of the first call, and the response of the second, is a wire::Progress.
+constexpr peer::Procedure kReportProgress{
+    .path = "/peer/v1/progress", .lane = peer::Lane::control, .deadline = std::chrono::seconds(2)};
+constexpr peer::Procedure kRecallProgress{.method = http::Method::get,
+                                          .path = kReportProgress.path,
+                                          .lane = kReportProgress.lane,
+                                          .deadline = kReportProgress.deadline};
 constexpr int kRecallRoundsMax = 5;
 // With the longest topic names, a report stays below the default limit on a request's body.
 constexpr std::size_t kPartitionsPerReport = 2000;
@@ -110,7 +116,7 @@ Task<wire::Progress> RestoreWatch::recall() {
         others.push_back(member->id);
       }
     });
-    auto answers = co_await recalls_.ask(std::move(others), kCallDeadline);
+    auto answers = co_await recalls_.ask(std::move(others), kRecallProgress.deadline);
     bool all_responded = true;
     for (auto& [node, answer] : answers) {
       all_responded = all_responded && answer.has_value();
@@ -123,10 +129,8 @@ Task<wire::Progress> RestoreWatch::recall() {
 }
 
 Task<Result<wire::Progress>> RestoreWatch::recall_from(std::string node, Nanos deadline) {
-  peer::Call call(http::Method::get, std::string(kPath));
-  NARAD_CO_TRY(
-      const http::Response response,
-      co_await parts_.peers.call(std::move(node), peer::Lane::control, std::move(call), deadline));
+  NARAD_CO_TRY(const http::Response response,
+               co_await peer::send(parts_.peers, std::move(node), kRecallProgress, {}, deadline));
   if (response.status != 200) co_return wire::decode_error(response.body);
   co_return wire::decode_progress(response.body);
 }
@@ -232,9 +236,8 @@ Task<void> RestoreWatch::report_to(std::string node) {
   while (witnesses_.at(node).serial < own_.serial()) {
     wire::Progress changes = own_.changes_after(witnesses_.at(node).serial, kPartitionsPerReport);
     changes.generation = generation_;
-    peer::Call call(http::Method::post, std::string(kPath), wire::encode(changes));
     const auto sent =
-        co_await parts_.peers.call(node, peer::Lane::control, std::move(call), kCallDeadline);
+        co_await peer::send(parts_.peers, node, kReportProgress, wire::encode(changes));
     if (!sent || sent.value().status != 204) co_return;
     witnesses_.at(node).serial = changes.serial;
   }
@@ -243,10 +246,8 @@ Task<void> RestoreWatch::report_to(std::string node) {
 // ---- as a witness
 
 void RestoreWatch::add_routes(peer::Server& server) {
-  server.route(cat("POST ", kPath), peer::Lane::control,
-               std::bind_front(&RestoreWatch::serve_report, this));
-  server.route(cat("GET ", kPath), peer::Lane::control,
-               std::bind_front(&RestoreWatch::serve_recall, this));
+  server.route(kReportProgress, std::bind_front(&RestoreWatch::serve_report, this));
+  server.route(kRecallProgress, std::bind_front(&RestoreWatch::serve_recall, this));
 }
 
 Task<http::Response> RestoreWatch::serve_report(peer::Sender sender, http::Request request) {

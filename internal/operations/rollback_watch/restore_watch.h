@@ -46,6 +46,8 @@ class RestoreWatch {
 
   // Describes the loss for /readyz; empty if none was found. It stays until the process ends.
   const std::string& trouble() const { return trouble_; }
+  // Whether the check has ended without finding a loss.
+  bool found_no_loss() const { return checked_ && trouble_.empty(); }
 
  private:
   // How far a witness has received this node's progress.

@@ -82,6 +82,16 @@ TEST_F(DeadMember, EarlierRemoval_CountsUntilTheMemberHasOutlivedIt) {
   EXPECT_EQ(obstacle(x), "");
 }
 
+TEST_F(DeadMember, AnotherHasReplacedItsFirstDisk_NeedsWalLostEvenAfterThatOneHasLeft) {
+  state.feature_level = 15;
+  die(x);
+  run(metastore::RegisterMember{y, "h", "c", "b", {"new"}, UnixMillis(4)});
+  stamp();
+  EXPECT_THAT(obstacle(x), HasSubstr("only other copies were on " + y));
+  remove(y);
+  EXPECT_THAT(obstacle(x), HasSubstr("only other copies were on " + y));
+}
+
 TEST_F(DeadMember, AnotherLeftAfterADrain_DoesNotCount) {
   die(x);
   remove(y);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/cluster/metastore/rules/wal_copies.h"
 #include "internal/core/model/topics/holders.h"
 #include "internal/placement/planner/targets.h"
 #include "pkg/base/assert.h"
@@ -228,26 +229,22 @@ class DrainCheck {
             "permanently lost"));
   }
 
-  // Returns the fewest mirrors that a message of the dead member can have. A topic's min_in_sync
-  // must have been above 1 by the member's last heartbeat.
+  // Returns the fewest mirrors that a message of the dead member can have.
   std::size_t fewest_mirrors() const {
     if (state_.topics.size() == 0) return 0;
     std::size_t fewest = SIZE_MAX;
     state_.topics.for_each([&](const metastore::TopicRowPtr& row) {
-      const bool mirrored = row->topic.mirrored_since < member_.stamp;
-      fewest = std::min<std::size_t>(fewest, mirrored ? row->topic.min_in_sync - 1 : 0);
+      fewest = std::min(fewest, metastore::mirrors_given(state_, row->topic, member_));
     });
     return fewest;
   }
 
   // Returns the other nodes that may have been its mirrors, or its mirrored sources, and are gone.
   std::vector<std::string> others_gone() const {
-    std::vector<std::string> gone;
+    std::vector<std::string> gone = metastore::lost_partners(state_, member_);
     state_.members.for_each([&](const auto& m) {
-      if (m->id != id() && m->status == MemberStatus::dead) gone.push_back(m->id);
-    });
-    state_.tombstones.for_each([&](const auto& t) {
-      if (!t->was_empty && t->removed_at > member_.outlived) gone.push_back(t->id);
+      if (m->id != id() && m->status == MemberStatus::dead && std::ranges::count(gone, m->id) == 0)
+        gone.push_back(m->id);
     });
     return gone;
   }

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/cluster/peer/rpc.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/replication/mirror/format.h"
+#include "internal/replication/mirror/mirror_calls.h"
 #include "pkg/base/text.h"
 
 namespace narad::mirror {
@@ -64,9 +66,8 @@ Task<Result<void>> DoubtedMirrors::find_room(std::vector<std::string> members, W
 }
 
 Task<void> DoubtedMirrors::ask(std::string node, Nanos deadline) {
-  peer::Call call(http::Method::post, std::string(kRoomPath));
   const Result<std::uint64_t> room =
-      room_of(co_await caller_.call(node, peer::Lane::replica, std::move(call), deadline));
+      room_of(co_await peer::send(caller_, node, rpc::kRoom, {}, deadline));
   if (const auto at = nodes_.find(node); at != nodes_.end()) {
     Doubted& doubted = at->second;
     doubted.is_asked = false;

@@ -31,12 +31,6 @@ namespace narad::mirror {
 inline constexpr std::uint64_t kZeroStep = 256u << 10;
 inline constexpr std::uint64_t kZeroedWriteMax = 64u << 10;
 
-inline constexpr std::string_view kWritePath = "/peer/v1/mirror/write";
-// The request has no body. The response is the size of the largest write that the node would store,
-// in decimal, or the error that every write would get.
-inline constexpr std::string_view kRoomPath = "/peer/v1/mirror/room";
-inline constexpr std::string_view kClaimPath = "/peer/v1/mirror/claim";
-
 struct FileName {
   OriginId origin{0};
   std::uint64_t number = 0;

@@ -3,10 +3,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/cluster/metastore/rules/wal_copies.h"
 #include "internal/core/model/restart_window.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/status.h"
 #include "internal/replication/mirror/format.h"
+#include "internal/replication/mirror/mirror_calls.h"
 #include "pkg/base/text.h"
 
 namespace narad::mirror {
@@ -60,17 +62,14 @@ Service::Service(Env& env, std::string node_id, StoreOptions options, Uses uses)
 void Service::add_routes(peer::Server& server, const ingress::Ingress& wal,
                          std::function<Result<void>()> admit) {
   admit_ = std::move(admit);
-  server.route(cat("POST ", kWritePath), peer::Lane::replica,
-               [this](peer::Sender from, http::Request request) {
-                 return serve_write(std::move(from.node_id), std::move(request.body));
-               },
-               {.body_bytes_max = peer::call_bytes_max(peer::Lane::replica)});
-  server.route(cat("POST ", kRoomPath), peer::Lane::replica,
+  server.route(rpc::kWrite, [this](peer::Sender from, http::Request request) {
+    return serve_write(std::move(from.node_id), std::move(request.body));
+  });
+  server.route(rpc::kRoom,
                [this](const peer::Sender&, const http::Request&) { return serve_room(); });
-  server.route(cat("POST ", kClaimPath), {peer::Lane::control, peer::Lane::replica},
-               [&wal](const peer::Sender&, http::Request request) {
-                 return serve_claim(&wal, std::move(request.body));
-               });
+  server.route(rpc::kClaim, [&wal](const peer::Sender&, http::Request request) {
+    return serve_claim(&wal, std::move(request.body));
+  });
 }
 
 dispatch::CommitTarget& Service::start(const ingress::Ingress& wal, dispatch::CommitTarget& target,
@@ -176,16 +175,49 @@ bool Service::may_repeat() const {
              });
 }
 
+Task<Result<std::uint64_t>> Service::await_dispatched(wire::WalWaitCall call) {
+  if (!store_.is_open()) co_return Error(Errc::unavailable, "its mirror is not open");
+  // A file goes on taking records, which must not prolong the wait.
+  std::vector<Awaited> left;
+  for (const auto& [origin, stream] : store_.streams()) {
+    for (const StoredFilePtr& file : stream.files) {
+      left.push_back({origin, file, std::nullopt});
+      if (file->contents) left.back().records = file->contents->only(call.topic, call.incarnation);
+    }
+  }
+  const Deadline until = Deadline::after(env_, std::chrono::milliseconds(call.wait_ms));
+  (void)co_await round_ended_.wait_until(until, [&] {
+    std::erase_if(left, [&](const Awaited& awaited) { return is_done(awaited, call); });
+    return left.empty();
+  });
+  for (const std::string& source : damage_.sources()) {
+    if (!uses_.metastore.view()->tombstones.contains(source))
+      co_return Error(Errc::unavailable, "it has found a damaged mirror file");
+  }
+  co_return std::uint64_t{left.size()};
+}
+
+bool Service::is_done(const Awaited& awaited, const wire::WalWaitCall& call) const {
+  // A file is removed only once all its records are dispatched.
+  const auto stream = store_.streams().find(awaited.origin);
+  if (stream == store_.streams().end() ||
+      std::ranges::count(stream->second.files, awaited.file) == 0)
+    return true;
+  const auto watch = watches_.find(awaited.origin);
+  const std::optional<Contents>& now = awaited.file->contents;
+  if (watch == watches_.end() || !now || awaited.file->is_damaged) return false;
+  const auto is_reported = [&](const Contents& records) {
+    return records.judge(*watch->second.report) == Contents::Verdict::drop;
+  };
+  return awaited.records ? is_reported(*awaited.records)
+                         : is_reported(now->only(call.topic, call.incarnation));
+}
+
 RaftIndex Service::outlived() {
   if (wal_ == nullptr || !wal_->is_open() || !store_.is_open()) return RaftIndex(0);
-  const metastore::ViewPtr view = uses_.metastore.view();
-  RaftIndex removal{0};
-  view->tombstones.for_each([&](const auto& gone) {
-    if (!gone->was_empty) removal = std::max(removal, gone->removed_at);
-  });
-  const bool has_orphans = std::ranges::any_of(
-      store_.sources(), [&](const std::string& node) { return !view->members.contains(node); });
-  return removals_.outlived(removal, {wal_->checkpoint(), wal_->durable_end(), has_orphans});
+  return outliving_.outlived(
+      metastore::latest_to_outlive(*uses_.metastore.view()),
+      {wal_->checkpoint(), wal_->written_end(), store_.first_number(), store_.last_number()});
 }
 
 // After a stop of all nodes, a silent source may be about to start, and to dispatch its records.
@@ -217,21 +249,24 @@ Task<void> Service::watch_stream(Store::Stream& stream, bool is_inherited) {
     if (watch.takeover) co_await follow_takeover(stream, watch, abandoned);
     if (!watch.takeover) co_await drop_reported(stream, watch);
     if (!watch.takeover && abandoned) begin_takeover(stream, watch);
+    if (!watch.unclaimed) damage_.on_claim(stream.source, *watch.report);
     watch.is_left = was_leaving && watch.unclaimed;
     publish();
+    round_ended_.notify_all();
   } while (watch.takeover || !store_.forget(stream));
   watches_.erase(origin);
 }
 
 Task<ingress::Claim> Service::ask_source(const Store::Stream& stream, Watch& watch) {
   if (stream.source.empty()) co_return ingress::Claim{};
-  peer::Call call(http::Method::post, std::string(kClaimPath), encode_question(stream.origin));
+  peer::Call call = rpc::kClaim.call(encode_question(stream.origin));
   call.on_progress = [] {};
   // On the control lane, no records are ahead of the question. That lane may be full, though.
   Result<http::Response> answer =
-      co_await uses_.caller.call(stream.source, peer::Lane::control, call, kClaimDeadline);
+      co_await uses_.caller.call(stream.source, rpc::kClaim.lane, call, kClaimDeadline);
   if (answer ? answer.value().status != 200 : answer.error().code() == Errc::unavailable)
-    answer = co_await uses_.caller.call(stream.source, peer::Lane::replica, call, kClaimDeadline);
+    answer =
+        co_await uses_.caller.call(stream.source, *rpc::kClaim.other_lane, call, kClaimDeadline);
   const bool is_excluded = !answer && answer.error().has(peer::kExcluded);
   if (is_excluded) watch.claims.give_up();
   if (is_excluded || (answer && answer.value().status == 200)) watch.awaits_source = false;
@@ -250,6 +285,7 @@ Task<void> Service::drop_reported(Store::Stream& stream, Watch& watch) {
       continue;
     const Contents::Verdict verdict = file->contents->judge(*watch.report);
     if (verdict == Contents::Verdict::drop && file->seal()) {
+      if (file->is_damaged) damage_.on_damage(stream.source);
       // Proof: the source has reported each record that this node confirmed as dispatched.
       note(watch, *file, co_await store_.remove(stream, file));
     } else if (verdict == Contents::Verdict::compact && !compacted && file->seal()) {
@@ -279,6 +315,7 @@ Task<void> Service::follow_takeover(Store::Stream& stream, Watch& watch, bool ab
   uses_.registry.counter("narad_mirror_dispatched_total")
       .add(static_cast<double>(takeover.take_sent()));
   for (const StoredFilePtr& file : finished) {
+    if (file->is_damaged) damage_.on_damage(stream.source);
     // Proof: this node has dispatched each record that the source had not. Without contents, the
     // file is not dispatched again if its removal fails.
     file->contents.emplace();

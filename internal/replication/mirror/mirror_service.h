@@ -10,6 +10,7 @@
 #include <string>
 
 #include "internal/cluster/peer/server.h"
+#include "internal/core/wire/queue_messages.h"
 #include "internal/messages/ingress/ingress.h"
 #include "internal/replication/mirror/sender.h"
 #include "internal/replication/mirror/takeover.h"
@@ -45,6 +46,10 @@ class Service {
   // Whether it holds records that their source does not vouch for, and so may dispatch them, or has
   // just dispatched such records of its own.
   bool may_repeat() const;
+  // Waits until the topic's records that it holds now are dispatched, by their sources or by this
+  // node. Returns the number of files that may still have others. Fails if the store is not open,
+  // or has lost a record to damage.
+  Task<Result<std::uint64_t>> await_dispatched(wire::WalWaitCall call);
   // Returns the value for Member::outlived. Call it regularly, after start().
   RaftIndex outlived();
 
@@ -62,6 +67,14 @@ class Service {
     std::string trouble;  // the last error that was logged
   };
 
+  // A file that await_dispatched() waits for.
+  struct Awaited {
+    OriginId origin{0};
+    StoredFilePtr file;
+    std::optional<Contents> records;  // of the topic, at the call; unset if the file was not read
+  };
+
+  bool is_done(const Awaited& awaited, const wire::WalWaitCall& call) const;
   Result<void> may_write() const;
   Task<http::Response> serve_write(std::string source, std::string body);
   Task<http::Response> serve_room();
@@ -85,12 +98,14 @@ class Service {
   std::unique_ptr<EditingTarget> own_target_;
   std::map<OriginId, Watch> watches_;
   const ingress::Ingress* wal_ = nullptr;  // from start() on
-  RemovalWatch removals_;
+  Outliving outliving_;
+  DamageWatch damage_;
   Nanos repeats_until_ = Nanos::min();  // its mirrors may not have noticed this node's restart
   Nanos dispatched_at_ = Nanos::min();  // a mirrored record of this node's WAL
   std::optional<Nanos> caught_up_at_;   // when may_be_starting() first saw current metadata
   bool is_leaving_ = false;
   Event began_leaving_{env_};
+  Event round_ended_{env_};  // of watch_stream()
   TaskGroup tasks_;
 };
 

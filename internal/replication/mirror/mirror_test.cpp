@@ -171,13 +171,31 @@ TEST_F(MirrorStore, AtItsLimit_RefusesUntilAFileIsCompacted) {
   EXPECT_EQ(after_power_cut(), (Numbers{3, 5}));
 }
 
-TEST(RemovalWatch, Removal_IsOutlivedOnceOlderRecordsAndOrphansAreDispatched) {
-  RemovalWatch watch;
-  const RaftIndex removal(9);
-  EXPECT_EQ(watch.outlived(removal, {Sequence(3), Sequence(5), false}), RaftIndex(0));
-  EXPECT_EQ(watch.outlived(removal, {Sequence(5), Sequence(8), true}), RaftIndex(0));
-  EXPECT_EQ(watch.outlived(removal, {Sequence(5), Sequence(9), false}), removal);
-  EXPECT_EQ(watch.outlived(RaftIndex(12), {Sequence(6), Sequence(9), false}), removal);
+TEST(Outliving, Event_IsOutlivedOnceTheOlderRecordsOfTheWalAndTheMirrorAreDispatched) {
+  Outliving watch;
+  const RaftIndex event(9);
+  EXPECT_EQ(watch.outlived(event, {Sequence(3), Sequence(5), 1, 2}), RaftIndex(0));
+  EXPECT_EQ(watch.outlived(event, {Sequence(4), Sequence(8), 3, 4}), RaftIndex(0));
+  EXPECT_EQ(watch.outlived(event, {Sequence(5), Sequence(8), 2, 4}), RaftIndex(0));
+  EXPECT_EQ(watch.outlived(event, {Sequence(5), Sequence(9), 3, 4}), event);
+  EXPECT_EQ(watch.outlived(RaftIndex(12), {Sequence(6), Sequence(9), 5, 4}), event);
+}
+
+TEST(Outliving, AwaitedWriteFails_IsNotWaitedFor) {
+  Outliving watch;
+  EXPECT_EQ(watch.outlived(RaftIndex(9), {Sequence(3), Sequence(5)}), RaftIndex(0));
+  EXPECT_EQ(watch.outlived(RaftIndex(9), {Sequence(3), Sequence(3)}), RaftIndex(9));
+}
+
+TEST(DamageWatch, Damage_IsRememberedUntilItsSourceHasDispatchedPastIt) {
+  DamageWatch watch;
+  watch.on_damage("n1");
+  watch.on_claim("n1", {});
+  watch.on_claim("n1", {Sequence(9), Sequence(7), {}});
+  watch.on_claim("n2", {Sequence(9), Sequence(9), {}});
+  EXPECT_EQ(watch.sources(), std::vector<std::string>{"n1"});
+  watch.on_claim("n1", {Sequence(12), Sequence(9), {}});
+  EXPECT_TRUE(watch.sources().empty());
 }
 
 TEST(SendWindow, Writes_ShrinkItToTheRateOfASlowLinkAndDoubleItOnAFastOne) {

@@ -56,6 +56,15 @@ Contents::Verdict Contents::judge(const ingress::Claim& claim) const {
   return stalled && dispatched > waiting ? Verdict::compact : Verdict::keep;
 }
 
+Contents Contents::only(std::string_view topic, Incarnation incarnation) const {
+  Contents part = *this;
+  std::erase_if(part.homes_, [&](const auto& item) {
+    return std::get<Incarnation>(item.first) != incarnation ||
+           std::get<std::string>(item.first) != topic;
+  });
+  return part;
+}
+
 bool ClaimWatch::abandoned(const ingress::Claim& answer, Sequence highest,
                            std::chrono::nanoseconds now) {
   if (awaited_ == Sequence(0) || awaited_ > highest) awaited_ = highest;
@@ -66,10 +75,26 @@ bool ClaimWatch::abandoned(const ingress::Claim& answer, Sequence highest,
   return now - since_ >= kUnclaimedMax;
 }
 
-RaftIndex RemovalWatch::outlived(RaftIndex removal, const Held& held) {
-  if (std::exchange(awaited_, removal) != removal) end_ = held.end;
-  if (held.checkpoint >= end_ && !held.has_orphans) outlived_ = removal;
+RaftIndex Outliving::outlived(RaftIndex event, const Held& held) {
+  if (std::exchange(awaited_, event) != event) then_ = held;
+  then_.end = std::min(then_.end, held.end);  // the write of the last records may have failed
+  if (held.checkpoint >= then_.end && held.first_file > then_.last_file) outlived_ = event;
   return outlived_;
+}
+
+void DamageWatch::on_claim(const std::string& source, const ingress::Claim& claim) {
+  const auto found = ends_.find(source);
+  if (found == ends_.end() || claim.end == Sequence(0)) return;
+  std::optional<Sequence>& end = found->second;
+  if (!end) end = claim.end;
+  if (claim.checkpoint >= *end) ends_.erase(found);
+}
+
+std::vector<std::string> DamageWatch::sources() const {
+  std::vector<std::string> nodes;
+  nodes.reserve(ends_.size());
+  for (const auto& [source, end] : ends_) nodes.push_back(source);
+  return nodes;
 }
 
 void SendWindow::adapt(std::uint64_t queued, std::chrono::nanoseconds transit) {

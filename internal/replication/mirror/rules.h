@@ -5,6 +5,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "internal/messages/ingress/claim.h"
@@ -30,6 +31,8 @@ class Contents {
     compact,  // most are, and the rest wait for a stalled partition
   };
   Verdict judge(const ingress::Claim& claim) const;
+  // Returns a summary that judges only the records of that topic.
+  Contents only(std::string_view topic, Incarnation incarnation) const;
 
  private:
   struct Share {
@@ -59,22 +62,37 @@ class ClaimWatch {
   std::chrono::nanoseconds since_;
 };
 
-// Finds out when this node no longer has a record whose only other copy may have been on a member
-// that was removed while it was dead.
-class RemovalWatch {
+// Finds out when this node has dispatched every record that it held at an event after which it may
+// have had the only copy (metastore/rules/wal_copies.h).
+class Outliving {
  public:
   struct Held {
     Sequence checkpoint{0};  // of this node's WAL
     Sequence end{0};
-    bool has_orphans = false;  // it mirrors records of a node that is no member
+    // Its mirror has no file outside these numbers.
+    std::uint64_t first_file = 1;
+    std::uint64_t last_file = 0;
   };
-  // `removal` is the entry of the latest such removal. Returns the latest that is behind it.
-  RaftIndex outlived(RaftIndex removal, const Held& held);
+  // `event` is the entry of the latest event. Returns that of the latest one that is outlived.
+  RaftIndex outlived(RaftIndex event, const Held& held);
 
  private:
   RaftIndex outlived_{0};
   RaftIndex awaited_{0};
-  Sequence end_{0};  // of the WAL when `awaited_` was first seen
+  Held then_;  // when `awaited_` was first seen
+};
+
+// Remembers the sources of which this mirror has lost a record to damage, until they have
+// dispatched it themselves.
+class DamageWatch {
+ public:
+  void on_damage(const std::string& source) { ends_[source].reset(); }
+  void on_claim(const std::string& source, const ingress::Claim& claim);
+  std::vector<std::string> sources() const;
+
+ private:
+  // The end of the first claim after the damage was found. The lost records are below it.
+  std::map<std::string, std::optional<Sequence>> ends_;
 };
 
 // Limits the bytes that a source has sent and no mirror has confirmed to what its links carry in

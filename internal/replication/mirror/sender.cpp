@@ -5,6 +5,7 @@
 
 #include "internal/core/wire/broker_messages.h"
 #include "internal/replication/mirror/format.h"
+#include "internal/replication/mirror/mirror_calls.h"
 #include "internal/replication/mirror/rules.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -258,14 +259,14 @@ Task<void> Sender::deliver(std::shared_ptr<Part> part) {
 }
 
 Task<void> Sender::write_to(std::shared_ptr<Part> part, std::string node) {
-  peer::Call call(http::Method::post, std::string(kWritePath), part->body);
+  peer::Call call = rpc::kWrite.call(part->body);
   call.on_progress = [this, &part] {
     part->progress_at = env_.clock.mono();
     if (part->progress_at - part->sent_at < kWriteTransitMax)
       part->deadline = Deadline::after(env_, kWriteDeadline);
   };
   const auto answer =
-      co_await caller_.call(node, peer::Lane::replica, std::move(call), part->deadline.left(env_));
+      co_await caller_.call(node, rpc::kWrite.lane, std::move(call), part->deadline.left(env_));
   part->writing.erase(node);
   writing_bytes_[node] -= part->body.size();
   if (answer && answer.value().status == 204) {

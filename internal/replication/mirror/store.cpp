@@ -95,15 +95,23 @@ struct Indexed {
   Contents contents;
   std::uint64_t bytes = 0;
   std::size_t damaged_bytes = 0;
+  bool has_torn_end = false;  // from a power cut, or from damage to the last record
+  std::size_t intact = 0;     // the records that a compaction has read
 };
 
 Result<Indexed> index_stored(FileSystem& fs, const std::string& path, OriginId origin) {
   NARAD_TRY(const Bytes bytes, read_stored(fs, path));
   NARAD_TRY(const FileHeader header, decode_file_header(origin, bytes));
   Indexed out{header.source, {}, bytes.size()};
+  const ByteView records = ByteView(bytes).subspan(header.bytes);
+  std::size_t intact_bytes = 0;
   out.damaged_bytes =
-      scan_records(origin, ByteView(bytes).subspan(header.bytes),
-                   [&](const ingress::Frame& frame, ByteView) { out.contents.add(frame); });
+      scan_records(origin, records, [&](const ingress::Frame& frame, ByteView record) {
+        out.contents.add(frame);
+        intact_bytes += record.size();
+      });
+  const ByteView rest = records.subspan(intact_bytes + out.damaged_bytes);
+  out.has_torn_end = std::ranges::any_of(rest, [](auto byte) { return byte != decltype(byte){}; });
   return out;
 }
 
@@ -113,6 +121,7 @@ Result<Indexed> compact_stored(FileSystem& fs, const std::string& path, OriginId
   Bytes kept = encode_file_header(origin, source);
   Indexed out;
   scan_records(origin, bytes, [&](const ingress::Frame& frame, ByteView record) {
+    ++out.intact;
     if (is_dispatched(claim, frame.sequence, frame.message)) return;
     kept.insert(kept.end(), record.begin(), record.end());
     out.contents.add(frame);
@@ -154,6 +163,7 @@ Task<Result<void>> Store::open() {
   for (const Listed& listed : found) {
     auto file = std::make_shared<StoredFile>();
     file->path = join_path(options_.directory, file_name(listed.name));
+    file->number = listed.name.number;
     file->sealed = true;
     resize(*file, listed.bytes);
     last_number_ = std::max(last_number_, listed.name.number);
@@ -175,11 +185,12 @@ void Store::resize(StoredFile& file, std::uint64_t bytes) {
   file.bytes = bytes;
 }
 
-std::vector<std::string> Store::sources() const {
-  std::vector<std::string> nodes;
-  nodes.reserve(streams_.size());
-  for (const auto& [origin, stream] : streams_) nodes.push_back(stream.source);
-  return nodes;
+std::uint64_t Store::first_number() const {
+  std::uint64_t first = last_number_ + 1;
+  for (const auto& [origin, stream] : streams_) {
+    for (const StoredFilePtr& file : stream.files) first = std::min(first, file->number);
+  }
+  return first;
 }
 
 Result<void> Store::admit(std::uint64_t bytes) const {
@@ -251,7 +262,8 @@ Task<Result<void>> Store::write_batch(Stream& stream, std::shared_ptr<Batch> bat
   if (stream.files.empty() || stream.files.back()->sealed) {
     append.header = encode_file_header(stream.origin, stream.source);
     auto added = std::make_shared<StoredFile>();
-    added->path = join_path(options_.directory, file_name({stream.origin, ++last_number_}));
+    added->number = ++last_number_;
+    added->path = join_path(options_.directory, file_name({stream.origin, added->number}));
     added->contents.emplace();
     added->created_at = env_.clock.mono();
     added->end = append.header.size();
@@ -287,6 +299,7 @@ Task<Result<void>> Store::index(Stream& stream, StoredFilePtr file) {
     return index_stored(fs, path, origin);
   };
   NARAD_CO_TRY(Indexed found, co_await blocking(env_, "mirror read", std::move(job)));
+  file->is_damaged = found.damaged_bytes != 0 || found.has_torn_end;
   if (found.damaged_bytes != 0) {
     // Operator: The damaged records are lost only if the accepting node and every other mirror lost
     // them too. Unless there was a power cut, check the disk.
@@ -303,6 +316,7 @@ Task<Result<void>> Store::compact(Stream& stream, StoredFilePtr file,
   auto job = [&fs = env_.fs, path = file->path, origin = stream.origin, source = stream.source,
               claim] { return compact_stored(fs, path, origin, source, *claim); };
   NARAD_CO_TRY(Indexed kept, co_await blocking(env_, "mirror compact", std::move(job)));
+  file->is_damaged = file->is_damaged || kept.intact < file->contents->records();
   file->contents = std::move(kept.contents);
   resize(*file, kept.bytes);
   co_return ok();

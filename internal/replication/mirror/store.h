@@ -28,6 +28,8 @@ struct StoreOptions {
 
 struct StoredFile {
   std::string path;
+  std::uint64_t number = 0;          // a later file has a higher one
+  bool is_damaged = false;           // a read has found that it may lack a record
   std::uint64_t bytes = 0;           // including the zeros at its end
   std::optional<Contents> contents;  // unset until a file of an earlier process has been read
   bool writing = false;
@@ -55,8 +57,10 @@ class Store {
   };
 
   bool is_open() const { return open_; }
-  // Returns the source of each stream.
-  std::vector<std::string> sources() const;
+  // No file has a number outside these two. Without files, the first is above the last.
+  std::uint64_t first_number() const;
+  std::uint64_t last_number() const { return last_number_; }
+  const std::map<OriginId, Stream>& streams() const { return streams_; }
 
   // `on_stream` is called for each new stream, which lives until forget() succeeds.
   Store(Env& env, StoreOptions options, std::function<void(Stream&)> on_stream);

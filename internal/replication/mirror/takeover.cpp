@@ -103,6 +103,7 @@ Task<Result<void>> Takeover::load(std::size_t file) {
         cat(stored->path, " was damaged while it was being dispatched; restart this node"));
   }
   if (is_first && loaded.intact < stored->contents->records()) {
+    stored->is_damaged = true;
     NARAD_LOG_WARN(env_.log, "a mirror file is damaged; its intact records are used",
                    {"file", stored->path});
   }

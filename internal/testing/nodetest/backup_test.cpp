@@ -197,6 +197,24 @@ TEST_F(LiveBackup, MessageInAStalledWal_MakesItIncomplete) {
   EXPECT_THAT(file, ::testing::AllOf(HasSubstr(R"("complete":false)"), HasSubstr("orders/0")));
 }
 
+TEST_F(LiveBackup, OneOfThreeNodesIsDown_IsComplete) {
+  begin_backups();
+  remove({"orders"});
+  const Topic jobs = create("jobs", R"("partitions":1,"replication_factor":3)");
+  c.sim.run_for(5s);
+  std::size_t sent = 0;
+  for (const bool is_orderly : {true, false}) {
+    SCOPED_TRACE(is_orderly);
+    ASSERT_TRUE(c.on(3, c.broker(3).produce(message_for(jobs, PartitionId(0), cat(sent++)))));
+    restart(3, is_orderly, [&] {
+      const backup::BackupReport report = back_up();
+      EXPECT_TRUE(report.is_finished) << ::testing::PrintToString(report.catalog.missing);
+      EXPECT_GE(report.catalog.records, sent);
+    });
+    c.sim.run_for(30s);
+  }
+}
+
 TEST_F(LiveBackup, Stragglers_AreSavedOnceThroughAMoveAndAFailover) {
   begin_backups();
   replicate();

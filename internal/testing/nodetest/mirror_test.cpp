@@ -5,6 +5,7 @@
 
 #include "internal/replication/mirror/takeover.h"
 #include "internal/testing/nodetest/traffic_for_test.h"
+#include "pkg/base/words.h"
 
 namespace narad::node {
 namespace {
@@ -21,6 +22,7 @@ class WalMirrors : public ::testing::Test, public Cluster {
       const auto edit = [this, i](const TopicPartition&, CommitBatch& batch) {
         kept_marks[i].insert(batch.keeps_mark);
         if (i == 1 && source_stuck) batch.incarnation = Incarnation(0);  // fails the commit
+        if (i == 2 && mirror_stuck) batch.incarnation = Incarnation(0);
       };
       NodeOptions options = Running::options();
       options.wrap_target = [edit](dispatch::CommitTarget& inner) {
@@ -63,7 +65,20 @@ class WalMirrors : public ::testing::Test, public Cluster {
     return stored;
   }
 
+  // Returns what keeps a backup through node 3 from being complete.
+  std::string obstacles_of_backup(const Topic& of) {
+    const TopicBackupState state = on(3, running(3).node.queues().backup_ends(of.name)).value();
+    return joined(state.obstacles);
+  }
+  void alter(const Topic& of, std::uint32_t min_in_sync) {
+    metastore::TopicPatch patch;
+    patch.min_in_sync = min_in_sync;
+    ASSERT_TRUE(on(1, broker(1).alter_topic(of.name, patch)));
+    sim.run_for(2s);
+  }
+
   Topic topic;
+  bool mirror_stuck = false;
   bool source_stuck = false;
   std::map<int, std::set<bool>> kept_marks;  // of the batches that each node has sent
 };
@@ -149,6 +164,87 @@ TEST_F(WalMirrors, SourceClaimsARecord_TheMirrorKeepsItUntilItIsDispatched) {
   EXPECT_FALSE(holds_any(2));
   EXPECT_TRUE(kept_marks[2].empty());
   EXPECT_EQ(kept_marks[1], std::set<bool>{false});
+}
+
+TEST_F(WalMirrors, SourceIsDown_TheMirrorVouchesForItOnlyAfterTheTakeover) {
+  const Topic other = create("other", 2);
+  source_stuck = mirror_stuck = true;
+  ASSERT_TRUE(produce(topic, "a"));
+  machine(1).kill(sim::Machine::Kill::power_cut);
+  for (const Nanos later : {Nanos(5s), Nanos(1min)}) {  // before and after it is marked dead
+    sim.run_for(later);
+    EXPECT_THAT(obstacles_of_backup(topic), ::testing::HasSubstr("node n2 mirrors messages"));
+    EXPECT_THAT(obstacles_of_backup(other), ::testing::Not(::testing::HasSubstr("WAL")));
+  }
+  const metastore::TopicRowPtr row = broker(3).view()->topics.get(topic.name);
+  const auto refused = on(3, running(3).node.queues().purge(row, {}));
+  ASSERT_FALSE(refused);
+  EXPECT_THAT(refused.error().text(), ::testing::HasSubstr("node n2 mirrors messages"));
+  mirror_stuck = false;
+  sim.run_for(1min);
+  EXPECT_EQ(obstacles_of_backup(topic), "");
+  EXPECT_EQ(on(3, running(3).node.queues().purge(row, {})).value().messages, 1U);
+}
+
+TEST_F(WalMirrors, SourceIsDownAndTheMirrorRestarts_ItVouchesForNoInheritedRecord) {
+  source_stuck = mirror_stuck = true;
+  ASSERT_TRUE(produce(topic, "a"));
+  machine(1).kill(sim::Machine::Kill::power_cut);
+  machine(2).kill(sim::Machine::Kill::power_cut);
+  machine(2).boot();
+  sim.run_for(15s);
+  EXPECT_THAT(obstacles_of_backup(topic), ::testing::HasSubstr("node n2 mirrors messages"));
+}
+
+TEST_F(WalMirrors, SourceIsDownAndTheMirrorHasADamagedFile_NobodyVouchesForIt) {
+  source_stuck = mirror_stuck = true;
+  ASSERT_TRUE(produce(topic, "the only job"));
+  machine(1).kill(sim::Machine::Kill::process_exit);
+  machine(2).kill(sim::Machine::Kill::process_exit);
+  const std::string name = machine(2).disk().list("/data/mirror").value().at(0);
+  ASSERT_TRUE(machine(2).disk().corrupt("/data/mirror/" + name, 60, std::byte{1}));
+  mirror_stuck = false;
+  machine(2).boot();
+  sim.run_for(2min);
+  EXPECT_THAT(obstacles_of_backup(topic), ::testing::HasSubstr("a damaged mirror file"));
+}
+
+TEST_F(WalMirrors, SourceIsDownAndTheMirrorReturnsWithAnEmptyDisk_NobodyVouchesForIt) {
+  source_stuck = mirror_stuck = true;
+  ASSERT_TRUE(produce(topic, "the only job"));
+  machine(2).kill(sim::Machine::Kill::process_exit);
+  machine(2).disk().wipe();
+  machine(2).boot();
+  ASSERT_TRUE(sim.run_until([&] { return all_ready(); }, 2min));
+  sim.run_for(20s);
+  machine(1).kill(sim::Machine::Kill::power_cut);
+  sim.run_for(1min);
+  EXPECT_THAT(obstacles_of_backup(topic), ::testing::HasSubstr("n2 may have lost"));
+}
+
+TEST_F(WalMirrors, SourceIsDownAfterItHasOutlivedARaiseOfMinInSync_TheMirrorsVouchForIt) {
+  alter(topic, 1);
+  ASSERT_TRUE(produce(topic, "a"));
+  alter(topic, 2);
+  sim.run_for(1min);
+  machine(1).kill(sim::Machine::Kill::power_cut);
+  sim.run_for(1min);
+  EXPECT_EQ(obstacles_of_backup(topic), "");
+}
+
+TEST_F(WalMirrors, SourceIsDownAndMessagesHadNoMirror_NobodyVouchesForIt) {
+  const Topic lowered = create("lowered", 2);
+  alter(topic, 1);
+  alter(lowered, 1);
+  source_stuck = true;
+  ASSERT_TRUE(produce(topic, "a"));
+  ASSERT_TRUE(produce(lowered, "a"));
+  alter(topic, 2);
+  sim.run_for(1min);
+  machine(1).kill(sim::Machine::Kill::power_cut);
+  sim.run_for(1min);
+  EXPECT_THAT(obstacles_of_backup(topic), ::testing::HasSubstr("min_in_sync was raised"));
+  EXPECT_THAT(obstacles_of_backup(lowered), ::testing::HasSubstr("messages have no mirrors"));
 }
 
 TEST_F(WalMirrors, SourceRestarts_ItsReplayDoesNotRaiseTheMark) {

@@ -27,6 +27,8 @@ CommandResult run(State& state, RaftIndex index, const RaiseFeatureLevel& c) {
   if (earlier_levels::raise_stores_pins(state, c.level)) store_pins_from_history(state, index);
   if (earlier_levels::raise_marks_lost_offsets(state, c.level))
     distrust_zero_attach_offsets(state, index);
+  if (earlier_levels::raise_distrusts_first_disks(state, c.level))
+    distrust_first_disks(state, index);
   state.feature_level = c.level;
   return done();
 }

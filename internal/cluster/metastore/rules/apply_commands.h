@@ -189,4 +189,7 @@ inline CommandResult put(State& state, const Place& p, RaftIndex index, Assignme
   return done(std::move(result));
 }
 
+// Treats the first disk of every member as replaced, because nothing has recorded which ones were.
+void distrust_first_disks(State& state, RaftIndex index);
+
 }  // namespace narad::metastore::commands

@@ -1,11 +1,13 @@
 // Applies the commands that change cluster members.
 #include <algorithm>
+#include <vector>
 
 #include "internal/cluster/metastore/rules/apply.h"
 #include "internal/cluster/metastore/rules/apply_commands.h"
 #include "internal/cluster/metastore/rules/disk_rules.h"
 #include "internal/cluster/metastore/rules/earlier_levels.h"
 #include "internal/cluster/metastore/rules/replica_rules.h"
+#include "internal/cluster/metastore/rules/wal_copies.h"
 #include "pkg/base/text.h"
 
 namespace narad::metastore::commands {
@@ -145,6 +147,11 @@ CommandResult run(State& state, RaftIndex index, const RegisterMember& c) {
   member.zone = c.zone;
   member.store_fault = c.store_fault;
   member.outlived = std::max(member.outlived, c.outlived);
+  if (old != nullptr && !old->disks.empty() && old->disks.front() != c.disks.front() &&
+      !earlier_levels::replaced_disks_are_forgotten(state)) {
+    member.first_disk_since = index;
+    member.outlived = c.outlived;  // the stored value describes the other disk
+  }
   // A new member has shared no record with those that left before it came.
   if (old == nullptr && state.tombstones.size() > 0 &&
       !earlier_levels::new_members_outlive_nobody(state)) {
@@ -279,11 +286,21 @@ CommandResult run(State& state, RaftIndex index, const RemoveMember& c) {
   // Proof that the member is empty: `leaving` was set while no assignment named it, and no command
   // gives a partition to a leaving member.
   state.members.erase(c.id);
-  const bool was_empty =
-      !earlier_levels::tombstones_are_never_empty(state) && gone.status == MemberStatus::alive;
+  const bool was_empty = !earlier_levels::tombstones_are_never_empty(state) &&
+                         gone.status == MemberStatus::alive && is_outlived(state, gone);
   state.tombstones.put(std::make_shared<const Tombstone>(Tombstone{c.id, index, c.now, was_empty}));
   state.versions.members = index;
   return done(std::move(gone));
+}
+
+void distrust_first_disks(State& state, RaftIndex index) {
+  if (state.topics.size() == 0) return;  // no WAL or mirror holds a message
+  std::vector<Member> members;
+  state.members.for_each([&](const auto& member) { members.push_back(*member); });
+  for (Member& member : members) {
+    member.first_disk_since = member.changed_at = state.versions.members = index;
+    store(state, std::move(member));
+  }
 }
 
 }  // namespace narad::metastore::commands

@@ -35,8 +35,10 @@ inline bool attach_offsets_are_forgotten(const State& state) { return state.feat
 inline bool attach_offsets_stay_lost(const State& state) { return state.feature_level < 13; }
 // An AttachChild that replaces a link is not checked against the protection of either topic.
 inline bool skips_ignore_protection(const State& state) { return state.feature_level < 15; }
+// A replacement of a member's first disk does not set Member::first_disk_since.
+inline bool replaced_disks_are_forgotten(const State& state) { return state.feature_level < 15; }
 
-// These two convert the state when an entry raises its level to `level`.
+// These convert the state when an entry raises its level to `level`.
 
 // Whether the raise must call store_pins_from_history().
 inline bool raise_stores_pins(const State& state, std::uint64_t level) {
@@ -45,6 +47,10 @@ inline bool raise_stores_pins(const State& state, std::uint64_t level) {
 // Whether the raise must call distrust_zero_attach_offsets().
 inline bool raise_marks_lost_offsets(const State& state, std::uint64_t level) {
   return state.feature_level < 13 && level >= 13;
+}
+// Whether the raise must call distrust_first_disks().
+inline bool raise_distrusts_first_disks(const State& state, std::uint64_t level) {
+  return state.feature_level < 15 && level >= 15;
 }
 
 }  // namespace narad::metastore::earlier_levels

@@ -98,6 +98,23 @@ TEST_F(EarlierLevels, NewMember_HasOutlivedTheRemovedOnesFromLevel12) {
   });
 }
 
+TEST_F(EarlierLevels, ReplacedFirstDisk_IsRecordedFromLevel15) {
+  expect_rule_from(15, [&] {
+    start("n4", "new");
+    return state.members.find("n4")->first_disk_since == state.applied;
+  });
+}
+
+TEST_F(EarlierLevels, RaiseToLevel15_TreatsEveryFirstDiskAsReplaced) {
+  state.feature_level = 14;
+  RaiseFeatureLevel raise;
+  raise.level = 15;
+  raise.members = state.versions.members;
+  ASSERT_EQ(enter(raise), "");
+  EXPECT_EQ(state.members.find("n1")->first_disk_since, state.applied);
+  EXPECT_EQ(state.members.find("n4")->first_disk_since, state.applied);
+}
+
 TEST_F(EarlierLevels, UnusedPartition_GetsARemoteLogFromLevel12) {
   ASSERT_EQ(enter(SetStoreId{5}), "");
   ASSERT_EQ(enter(create("u", 0, 1)), "");
