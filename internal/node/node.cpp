@@ -397,14 +397,7 @@ Task<Result<void>> Node::Impl::open_parts() {
       [this] { return mirrors && mirrors->may_repeat(); },
       std::bind_front(&Impl::await_mirror, this));
   if (plane) {
-    wal_wait->add_routes(plane->server());
-    admin::MemberBarrier::add_route(plane->server(), *metastore);
-    restore = std::make_unique<rollback_watch::RestoreWatch>(
-        env, rollback_watch::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress,
-                                                 plane->caller()});
-    restore->add_routes(plane->server());
-    notifier = std::make_unique<broker::LongPollNotifier>(env, plane->owners(), *partitions);
-    NARAD_CO_TRY(plane->listen(*local, *notifier, move_handlers()));
+    NARAD_CO_TRY(serve_peers());
   }
   drain = std::make_unique<broker::Drain>(env, node_id, *metastore, data->root(),
                                           [this] { return undispatched(); });
@@ -416,6 +409,19 @@ Task<Result<void>> Node::Impl::open_parts() {
   connect_backlog();
   open_queues();
   co_return ok();
+}
+
+// REQUIRES: the node has peers.
+Result<void> Node::Impl::serve_peers() {
+  wal_wait->add_routes(plane->server());
+  admin::MemberBarrier::add_route(plane->server(), *metastore);
+  restore = std::make_unique<rollback_watch::RestoreWatch>(
+      env, rollback_watch::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress,
+                                               plane->caller()});
+  restore->add_routes(plane->server());
+  notifier = std::make_unique<broker::LongPollNotifier>(env, plane->owners(), *partitions);
+  NARAD_TRY(plane->listen(*local, *notifier, move_handlers()));
+  return ok();
 }
 
 void Node::Impl::open_broker() {

@@ -84,6 +84,7 @@ struct Node::Impl {
   void open_queues();
   void connect_backlog();
   void open_freeing();
+  Result<void> serve_peers();
   void open_broker();
   void open_admin();
   void start_dispatching();
