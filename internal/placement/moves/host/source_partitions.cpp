@@ -78,6 +78,15 @@ void set_side_files(Listing& listing, OnDisk& found) {
   }
 }
 
+// `first` is the base of the log's first segment, which may be in the object store.
+void set_log_marks(Listing& listing, const seglog::LogView& log, Offset first) {
+  listing.hwm = log.hwm;
+  listing.settled_below = std::min(log.settled_below, first);
+  listing.stand_ins_end = log.stand_ins_end;
+  if (listing.move_id == RaftIndex(0) && !log.may_lack_markers)
+    listing.epochs = transfer::epochs_of(*log.markers);
+}
+
 void set_times(Listing& listing, UnixMillis now) {
   listing.listed_at = now;
   if (!listing.marker) return;
@@ -129,12 +138,8 @@ Task<Result<Listing>> SourcePartitions::list(MoveRef move, bool quiesced) {
   // From memory, without suspending: positions, then the high watermark, then segments.
   const delivery::ConsumerPositions positions = pin->delivery->positions();
   const seglog::LogViewPtr log = pin->log->view();
-  listing.hwm = log->hwm;
-  listing.settled_below = std::min(log->settled_below, pin->log->first_segment().base);
-  listing.stand_ins_end = log->stand_ins_end;
+  set_log_marks(listing, *log, pin->log->first_segment().base);
   if (!has_stragglers) listing.unexplained_below = log->oldest();
-  if (move.move_id == RaftIndex(0) && !log->may_lack_markers)
-    listing.epochs = transfer::epochs_of(*log->markers);
   listing.opening = std::max<std::uint64_t>(first_opening_ + pin->opening, 1);
   // The freeze may have ended during the read, and nothing would then undo the seal.
   const auto latest = metastore_.view();
