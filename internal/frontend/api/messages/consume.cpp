@@ -200,6 +200,15 @@ ConsumeRequest lease_request(const Topic& topic, std::optional<PartitionId> part
   return wanted;
 }
 
+void allow_for_failed_acks(const AckReport& acks, ConsumeRequest& wanted) {
+  // The client must learn of such a failure while the lease is still live.
+  if (acks.needs_retry()) wanted.wait = Nanos(0);
+  // An owner that did not respond to an ack would hold up the consume for as long again.
+  if (!wanted.partition &&
+      acks.outcomes.find(static_cast<char>(AckOutcome::unknown)) != std::string::npos)
+    wanted.local_only = true;
+}
+
 bool has_other_body_type(const http::Request& request) {
   return request.method == http::Method::post && !request.body.empty() &&
          (check_json_type(request) || is_encoded(request));
@@ -263,13 +272,7 @@ Task<http::Response> consume(Context& context, http::Request request) {
   const Shape& shape = query.max && !format.lines ? kWrapped : kPlain;
   ConsumeRequest wanted = lease_request(row->topic, partition, query);
   wanted.bytes_max = (binary ? kWrapped : shape).lease_bytes_max;
-  // The client must learn of such a failure while the lease is still live.
-  if (acks && acks->needs_retry()) wanted.wait = Nanos(0);
-  // An owner that did not respond to an ack would hold up the consume for as long again.
-  if (acks && !partition &&
-      acks->outcomes.find(static_cast<char>(AckOutcome::unknown)) != std::string::npos) {
-    wanted.local_only = true;
-  }
+  if (acks) allow_for_failed_acks(*acks, wanted);
   std::uint32_t unavailable = 0;
   DeliveryLimits limits = 0;
   wanted.unavailable = &unavailable;
