@@ -46,9 +46,7 @@ std::optional<std::uint64_t> records_of(const TopicBackupState& state) {
 void add_notes(RestoreProgress& progress, std::vector<std::string> notes) {
   Names known(progress.notes.begin(), progress.notes.end());
   for (std::string& note : notes) {
-    // resume_topic() reports the pauses that last.
-    if (!note.ends_with("until narad topic resume") && known.insert(note).second)
-      progress.notes.push_back(std::move(note));
+    if (known.insert(note).second) progress.notes.push_back(std::move(note));
   }
 }
 

@@ -484,7 +484,8 @@ Task<Result<void>> Importer::write_notes(const TopicDefinition& wanted) {
     notes.push_back(cat("the owner ", t.owner, " of topic ", t.name, " is not a user"));
   if (wanted.settings.is_protected == false && t.is_protected)
     notes.push_back(cat("topic ", t.name, " stays protected, because an import never lifts that"));
-  if (wanted.settings.paused == true)
+  // A restore pauses every topic for its work, and itself reports the pauses that last.
+  if (wanted.settings.paused == true && !changes_only_paused_)
     notes.push_back(
         cat("topic ", t.name, " is paused, and delivers nothing until narad topic resume"));
   co_return ok();
