@@ -39,6 +39,16 @@ bool is_small(const CommitBatch& batch) {
   return bytes <= kBytesMax;
 }
 
+Result<void> check_pinned(const metastore::TopicRow& row, PartitionId partition,
+                          const std::string& node) {
+  if (partition.value() >= row.assignments.size())
+    return Error(Errc::not_found, "no such partition");
+  const std::string& owner = row.assignments[partition.value()].owner_node;
+  if (owner.empty()) return Error(Errc::not_owner, "the partition has no owner yet");
+  if (owner != node) return Error(Errc::not_owner, cat("the partition is owned by node ", owner));
+  return ok();
+}
+
 // Returns the offset that the record at `index` of a batch has got, unless it was a duplicate.
 std::optional<Offset> new_offset(const CommitOutcome& outcome, std::size_t index) {
   if (!outcome.places.empty()) {
@@ -219,12 +229,7 @@ Task<Result<std::vector<LeasedMessage>>> LocalBroker::consume(
   if (pinned) {
     begin = pinned->value();
     to_poll = 1;
-    if (begin >= count) co_return Error(Errc::not_found, "no such partition");
-    const std::string& owner = topic->assignments[begin].owner_node;
-    if (owner.empty()) co_return Error(Errc::not_owner, "the partition has no owner yet");
-    if (owner != node_id_) {
-      co_return Error(Errc::not_owner, cat("the partition is owned by node ", owner));
-    }
+    NARAD_CO_TRY(check_pinned(*topic, *pinned, node_id_));
   } else {
     Rotation& rotation = rotations_.of(*metastore_.view(), incarnation);
     begin = rotation.next;
