@@ -40,7 +40,8 @@ bool OwnerTurns::take_fill(const std::string& node, Time now) {
   const Time pause = owner.attended ? kAskEvery : kFillWait;
   const bool due = owner.behind || !owner.asked_at || now - *owner.asked_at >= pause;
   // One slow answer must not end the filling for good, as no other call may follow it.
-  const bool slow = owner.took > kFillWait && now - *owner.asked_at < 10 * owner.took;
+  const bool slow =
+      owner.asked_at && owner.took > kFillWait && now - *owner.asked_at < 10 * owner.took;
   if (!due || slow) return false;
   note_asked(owner, now);
   return true;

@@ -67,6 +67,12 @@ TEST(OwnerTurns, SlowOwner_FillsNoBatchForAWhile) {
   EXPECT_EQ(turns.patience("b"), 200ms);
 }
 
+TEST(OwnerTurns, OwnerThatWasOnlyProbed_IsAskedToFillABatchHoweverSlowTheProbe) {
+  OwnerTurns turns;
+  turns.on_probed("b", {.oldest = {}, .took = 50ms}, 50ms);
+  EXPECT_TRUE(turns.take_fill("b", 60ms));
+}
+
 TEST(OwnerPatience, OutlastsTheAnswersWithMessages_HoweverQuickTheEmptyOnesAre) {
   OwnerTurns turns;
   turns.on_answer("b", {.oldest = UnixMillis(1), .took = 300ms}, 1s, UnixMillis(1));
