@@ -5,6 +5,7 @@
 
 #include "internal/storage/partitions/follower_room.h"
 #include "internal/storage/partitions/partitions.h"
+#include "pkg/base/assert.h"
 #include "pkg/env/blocking.h"
 #include "pkg/reasons/reasons.h"
 
@@ -40,6 +41,7 @@ RoomDemand CommitRoom::Claim::demand() const {
 }
 
 void CommitRoom::Claim::count() {
+  NARAD_ASSERT(counted_ == 0, "a claim gives its bytes back only once");
   counted_ = bytes_;
   *claimed_ += counted_;
 }

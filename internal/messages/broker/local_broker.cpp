@@ -10,6 +10,7 @@
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "internal/storage/partitions/adopted_position.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::broker {
@@ -52,6 +53,7 @@ Result<void> check_pinned(const metastore::TopicRow& row, PartitionId partition,
 // Returns the offset that the record at `index` of a batch has got, unless it was a duplicate.
 std::optional<Offset> new_offset(const CommitOutcome& outcome, std::size_t index) {
   if (!outcome.places.empty()) {
+    NARAD_ASSERT(index < outcome.places.size(), "a commit places all of its records or none");
     const Placement& place = outcome.places[index];
     return place.duplicate ? std::nullopt : std::optional(place.offset);
   }
@@ -125,6 +127,7 @@ delivery::ConsumeOptions LocalBroker::options_of(const Topic& topic, const Lease
 
 storage::Standing LocalBroker::standing(const metastore::TopicRow& row, const TopicPartition& id,
                                         const storage::OpenPartition* open) const {
+  NARAD_ASSERT(id.partition.value() < row.assignments.size());
   const Assignment& asked = row.assignments[id.partition.value()];
   const metastore::ViewPtr view = metastore_.view();
   const metastore::TopicRow* current = view->topics.find(id.topic);
@@ -153,6 +156,7 @@ Result<void> LocalBroker::check(Purpose purpose, const metastore::TopicRow& row,
 Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
                                                                 const metastore::TopicRow& row,
                                                                 const TopicPartition& id) {
+  NARAD_ASSERT(id.partition.value() < row.assignments.size());
   const Assignment& assignment = row.assignments[id.partition.value()];
   const bool leases = purpose == Purpose::lease || purpose == Purpose::dead_letter;
   // Polls are frequent, and must not open a partition that has nothing for them.
@@ -165,6 +169,7 @@ Task<Result<std::optional<storage::Pin>>> LocalBroker::open_for(Purpose purpose,
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, row.topic.incarnation, storage::OpenFor::read));
+  NARAD_ASSERT(pin->delivery != nullptr, "a follower serves no consumer");
   storage::Standing now = standing(row, id, pin.shared().get());
   if (storage::awaits_consumers(purpose, now)) {
     const auto role = pin->role;
@@ -444,6 +449,7 @@ Task<Result<CommitOutcome>> LocalBroker::commit(TopicPartition id, CommitBatch b
   }
   NARAD_CO_TRY(storage::Pin pin,
                co_await partitions_.open(id, batch.incarnation, storage::OpenFor::commit));
+  NARAD_ASSERT(pin->delivery != nullptr, "a follower takes no commit");
   NARAD_CO_TRY(const auto target, row(id.topic, batch.incarnation));
   CommitRoom::Claim claim(room_, batch);
   if (!claim.is_known_to_fit(*pin.shared())) {

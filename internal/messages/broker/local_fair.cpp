@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "internal/messages/broker/local_broker.h"
+#include "pkg/base/assert.h"
 
 namespace narad::broker {
 namespace {
@@ -97,6 +98,7 @@ Task<void> LocalBroker::consume_by_rank(metastore::TopicRowPtr row,
     const auto room = static_cast<std::uint32_t>(max - messages.size());
     const auto turn = turns().choose(offers.sources, {terms.fair, max, room});
     if (!turn) break;
+    NARAD_ASSERT(turn->max <= room, "a turn must fit the batch");
     delivery::ConsumeOptions options = options_of(row->topic, terms);
     options.records_max = turn->max;
     options.bytes_max = bytes_max - bytes;
@@ -115,9 +117,11 @@ Task<void> LocalBroker::consume_by_rank(metastore::TopicRowPtr row,
     // The caller gives the rest of its spare turns to the leader.
     if (leased == room || terms.fair.is_spare()) break;
     const auto open = partitions_.find_open(id);
-    FairOffer& offer = std::ranges::find(offers.sources, turn->id, &FairTurns::Source::id)->offer;
-    offer = turn->offer_after(
-        offer, open ? open->delivery->fair_offer(caps_of(row->topic)) : FairOffer(), leased);
+    const auto source = std::ranges::find(offers.sources, turn->id, &FairTurns::Source::id);
+    NARAD_ASSERT(source != offers.sources.end());
+    source->offer = turn->offer_after(
+        source->offer, open ? open->delivery->fair_offer(caps_of(row->topic)) : FairOffer(),
+        leased);
   }
 }
 

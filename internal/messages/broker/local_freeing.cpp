@@ -2,6 +2,7 @@
 // and stores the consumer position. See docs/internals/freeing.md.
 #include "internal/core/model/messages/attributes.h"
 #include "internal/messages/broker/local_broker.h"
+#include "pkg/base/assert.h"
 
 namespace narad::broker {
 namespace {
@@ -42,6 +43,7 @@ Task<Result<delivery::ConsumerPositions>> LocalBroker::store_position(TopicParti
 
 Task<Result<Offset>> LocalBroker::settle_copied(TopicPartition id, Incarnation incarnation,
                                                 Copied copied) {
+  NARAD_ASSERT(copied.from < copied.end);
   NARAD_CO_TRY(const Queue queue, co_await open_queue(id, incarnation, Watermark::may_lag));
   const auto& [topic, pin] = queue;
   if (!pin) co_return copied.from;

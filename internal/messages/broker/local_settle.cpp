@@ -10,6 +10,7 @@
 #include "internal/storage/delivery/journal/stored_leases.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/assert.h"
 
 namespace narad::broker {
 
@@ -196,6 +197,7 @@ Task<void> LocalBroker::confirm_refusals(const metastore::TopicRow& row,
 Task<Result<void>> LocalBroker::confirm_by_followers(const metastore::TopicRow& row,
                                                      TopicPartition id, Deadline deadline) {
   NARAD_CO_TRY(const auto opened, co_await open_for(Purpose::settle, row, id));
+  NARAD_ASSERT(opened.has_value(), "a used partition opens for a settlement, or fails");
   delivery::StoredLeases& stored = (*opened)->delivery->stored_leases();
   NARAD_CO_TRY(co_await stored.journal().ready(deadline));
   NARAD_CO_TRY(check_settling(row, *opened));
@@ -208,9 +210,11 @@ Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
                                           const std::vector<std::size_t>& indices,
                                           const Settlement& how,
                                           std::vector<Result<void>>& results) {
+  NARAD_ASSERT(!indices.empty() && results.size() == handles.size());
   const TopicPartition id{row.topic.name, handles[indices.front()].partition};
   const Deadline deadline = Deadline::after(env_, delivery::kLeaseCommitTimeout);
   NARAD_CO_TRY(const auto opened, co_await open_for(Purpose::settle, row, id));
+  NARAD_ASSERT(opened.has_value(), "a used partition opens for a settlement, or fails");
   const storage::Pin& pin = *opened;
   delivery::Delivery& consumers = *pin->delivery;
   delivery::StoredLeases& stored = consumers.stored_leases();
@@ -231,6 +235,7 @@ Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
   const Nanos visibility = lease_length(row.topic, how.visibility);
   const auto statuses = shorter.empty() ? consumers.settle_many(how, leases, visibility)
                                         : settle_each(consumers, how, leases, shorter);
+  NARAD_ASSERT(statuses.size() == leases.size());
   const bool is_urgent = stored.take_urgency();
   for (std::size_t k = 0; k < indices.size(); ++k) {
     Result<void>& result = results[indices[k]];
@@ -258,6 +263,7 @@ Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
 Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, const storage::Pin& pin,
                                             ReceiptHandle handle, SettleMode mode,
                                             Nanos visibility) {
+  NARAD_ASSERT(handle.partition == pin->id.partition, "the same offset here is another message");
   const auto read = co_await pin->log->read(handle.offset, 1, 0);
   if (!read && read.error().code() == Errc::gone) co_return lease_lost();
   Result<bool> is_at_limit = false;
@@ -281,6 +287,7 @@ Task<Result<void>> LocalBroker::settle_late(const metastore::TopicRow& row, cons
 
 Task<Result<void>> LocalBroker::ack_carried(const metastore::TopicRow& row, const storage::Pin& pin,
                                             ReceiptHandle handle, Deadline deadline) {
+  NARAD_ASSERT(handle.partition == pin->id.partition, "the same offset here is another message");
   if (deadline.passed(env_))
     co_return Error(Errc::unavailable, "the search for the message has not begun yet; try again");
   auto read = co_await pin->log->read(handle.offset, 1, 0);
