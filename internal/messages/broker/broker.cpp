@@ -7,6 +7,7 @@
 
 #include "internal/messages/broker/owner_calls.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::broker {
@@ -293,6 +294,7 @@ Task<Result<void>> Broker::settle(std::string topic, Incarnation incarnation, Re
     std::vector<ReceiptHandle> one{handle};
     auto outcomes =
         co_await settle_near(std::move(owner.value()), topic, incarnation, std::move(one), how);
+    NARAD_ASSERT(outcomes.size() == 1);
     Result<void>& outcome = outcomes.front();
     if (!is_not_owner(outcome) || !co_await wait_to_retry(until)) co_return std::move(outcome);
   }
@@ -310,6 +312,7 @@ Task<std::vector<Result<void>>> Broker::settle_batch(std::string topic, Incarnat
     part.reserve(left.size());
     for (std::size_t i : left) part.push_back(handles[i]);
     auto settled = co_await settle_some(topic, incarnation, std::move(part), how);
+    NARAD_ASSERT(settled.size() == left.size());
     std::vector<std::size_t> again;
     for (std::size_t k = 0; k < left.size(); ++k) {
       results[left[k]] = std::move(settled[k].result);
@@ -358,6 +361,7 @@ Task<std::vector<Broker::Routed<void>>> Broker::settle_some(std::string topic,
     part.reserve(indices.size());
     for (std::size_t i : indices) part.push_back(handles[i]);
     auto outcomes = co_await settle_near(owner, topic, incarnation, std::move(part), how);
+    NARAD_ASSERT(outcomes.size() == indices.size(), "each handle has one outcome");
     for (std::size_t k = 0; k < indices.size(); ++k) {
       const bool elsewhere = is_not_owner(outcomes[k]);
       results[indices[k]] = {std::move(outcomes[k]), elsewhere};
@@ -391,6 +395,7 @@ Task<std::vector<Result<void>>> Broker::settle_at_each(std::string owner, std::s
       part.reserve(indices.size());
       for (const std::size_t i : indices) part.push_back(handles[i]);
       auto outcomes = co_await settle_at(node, topic, incarnation, std::move(part), how);
+      NARAD_ASSERT(outcomes.size() == indices.size(), "each handle has one outcome");
       for (std::size_t k = 0; k < indices.size(); ++k) {
         // The owner's ignorance of a lease says less than whatever the lessor has answered.
         const bool says_less = !outcomes[k] && outcomes[k].error().code() == Errc::gone;

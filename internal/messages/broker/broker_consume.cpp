@@ -8,6 +8,7 @@
 #include "internal/core/model/disks/store_errors.h"
 #include "internal/messages/broker/broker.h"
 #include "internal/messages/broker/owner_calls.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::broker {
@@ -125,6 +126,7 @@ ConsumeCore::EmptyPoll Broker::describe(const ConsumeRequest& request,
 
 Task<bool> Broker::await_messages(const ConsumeRequest& request, delivery::Waiters::Ticket& ticket,
                                   ConsumeCore::Step step) {
+  NARAD_ASSERT(step.kind != ConsumeCore::Step::Kind::end);
   if (step.kind == ConsumeCore::Step::Kind::await_metadata) {
     (void)co_await wait_to_retry(Deadline::after(env_, step.until - env_.clock.mono()));
     co_return true;
@@ -303,6 +305,7 @@ Task<Broker::Routed<Broker::Messages>> Broker::poll_owner(const ConsumeRequest& 
   using Answer = Routed<Messages>;
   auto topic = row(request.topic, request.incarnation);
   if (!topic) co_return Answer{topic.error()};
+  NARAD_ASSERT(request.partition.has_value());
   auto owner = owner_of(*topic.value(), *request.partition);
   if (!owner) co_return Answer{owner.error()};
   Result<Messages> found = Messages{};

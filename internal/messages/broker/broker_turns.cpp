@@ -6,6 +6,7 @@
 
 #include "internal/messages/broker/broker.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/assert.h"
 
 namespace narad::broker {
 
@@ -96,9 +97,11 @@ Task<bool> Broker::poll_by_rank(const ConsumeRequest& request, metastore::TopicR
     if (!rest) break;
     const auto turn = turns_of(request).fair.choose(sources, {{}, request.max, rest->max});
     if (!turn) break;
+    NARAD_ASSERT(turn->max <= rest->max, "a turn must fit the batch");
     rest->max = turn->max;
     rest->fair = turn->terms;
     const auto source = std::ranges::find(sources, turn->id, &FairTurns::Source::id);
+    NARAD_ASSERT(source != sources.end());
     Messages more;
     FairOffer next;
     const bool is_here = source + 1 == sources.end();
@@ -181,7 +184,9 @@ Task<void> Broker::run_call(std::string owner, ConsumeRequest request,
   revoker_.revoke(request.topic, request.incarnation, handles_of(*call->found));
   (void)co_await revoker_.wait_for(request.topic, request.incarnation, request.partition, owner,
                                    Deadline::after(env_, std::chrono::seconds(1)));
-  overdue_.erase(overdue_.find(owner));
+  const auto overdue = overdue_.find(owner);
+  NARAD_ASSERT(overdue != overdue_.end(), "each abandoned call counts once");
+  overdue_.erase(overdue);
   overdue_ended_.notify_all();
 }
 

@@ -4,6 +4,7 @@
 
 #include "internal/storage/datadir/names.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 #include "pkg/env/fs.h"
 
@@ -93,6 +94,7 @@ Task<void> Drain::wait_for_proxies() {
 }
 
 wire::DrainStatus Drain::status() const {
+  NARAD_ASSERT(!durable_ || (refusing_ && file_), "the leader removes the node on this report");
   wire::DrainStatus s;
   if (refusing_) s.drain_id = drain_id_;
   s.refuses_produce = refusing_ && durable_ && proxies_know();
@@ -141,6 +143,7 @@ Task<void> Drain::follow_once() {
 }
 
 Task<void> Drain::remember(RaftIndex drain_id) {
+  NARAD_ASSERT(refusing_ && drain_id == drain_id_);
   file_ = true;
   auto job = [&fs = env_.fs, path = path_, text = cat(kFilePrefix, drain_id, "\n")] {
     return replace_file(fs, path, as_bytes(text));
@@ -160,6 +163,7 @@ Task<void> Drain::remember(RaftIndex drain_id) {
 
 // Proof: the applied state shows that the drain in the file has ended, so no leader relies on it.
 Task<void> Drain::forget() {
+  NARAD_ASSERT(!refusing_, "a drain needs its file");
   auto job = [&fs = env_.fs, path = path_]() -> Result<void> {
     NARAD_TRY(bool there, exists(fs, path));
     if (!there) return ok();

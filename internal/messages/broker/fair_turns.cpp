@@ -5,6 +5,8 @@
 #include <tuple>
 #include <utility>
 
+#include "pkg/base/assert.h"
+
 namespace narad::broker {
 namespace {
 
@@ -83,6 +85,7 @@ FairOffer FairTurns::Turn::offer_after(const FairOffer& before, FairOffer now,
 
 std::optional<FairTurns::Turn> FairTurns::choose(std::span<const Source> sources,
                                                  const Request& request) {
+  NARAD_ASSERT(request.room > 0 && request.max > 0);
   if (request.terms.turn == FairTerms::Turn::leader) return leader_turn(sources, request);
   if (request.terms.turn == FairTerms::Turn::spare)
     return spare_turn(sources, request.terms, request.room);
@@ -111,6 +114,7 @@ std::optional<FairTurns::Turn> FairTurns::apply_rule(std::span<const Source> sou
                         overtakes};
   if (!turn) turn = leader_turn(sources, {terms, request.max, max});
   if (!turn) return turn;
+  NARAD_ASSERT(!overtakes || turn->max <= lines_[priority].granted, "only a spare turn overtakes");
   if (overtakes) lines_[priority].granted -= turn->max;
   ++among_priorities_.leases;  // concurrent requests must not wait for the response
   if (request.room == request.max) in_batch_ = 0;

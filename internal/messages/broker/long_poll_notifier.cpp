@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "internal/messages/broker/owner_calls.h"
+#include "pkg/base/assert.h"
 
 namespace narad::broker {
 namespace {
@@ -87,6 +88,7 @@ void LongPollNotifier::forget_expired() {
     partitions_.topic_waiters(topic->first)->set_watched(false);
     topic = interests_.erase(topic);
   }
+  NARAD_ASSERT(!interests_.empty() || interest_count_ == 0);
   std::erase_if(registrations_, [&](const auto& item) {
     return !item.second->calling && item.second->until <= now;
   });
@@ -107,6 +109,7 @@ void LongPollNotifier::available(const std::string& topic, std::uint64_t records
   for (auto it = nodes.begin(); it != nodes.end();) {
     if (it->second.until <= now) {
       it = nodes.erase(it);
+      NARAD_ASSERT(interest_count_ > 0);
       --interest_count_;
       continue;
     }
@@ -135,6 +138,7 @@ Task<void> LongPollNotifier::send(std::string node) {
     (void)co_await owners_.ask(node, rpc::kWake, std::move(call));
     co_await sleep_for(env_, kGather);
   }
+  NARAD_ASSERT(peers_[node].sending, "one task sends to a node");
   peers_[node].sending = false;
 }
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "pkg/base/assert.h"
+
 namespace narad::broker {
 namespace {
 
@@ -27,9 +29,12 @@ void RevokedCalls::add(std::uint64_t call, Nanos now) {
   for (; !by_age_.empty() && now - by_age_.front().first > kCallDelayMax; by_age_.pop_front())
     calls_.erase(by_age_.front().second);
   if (calls_.insert(call).second) by_age_.emplace_back(now, call);
+  NARAD_ASSERT(calls_.size() == by_age_.size());
 }
 
 void Revocations::add(Pending revocation) {
+  NARAD_ASSERT(revocation.call != 0 || !revocation.handles.empty());
+  NARAD_ASSERT(pending_.size() + confirmed_.size() <= kPendingMax);
   auto& expendable = confirmed_.empty() ? pending_ : confirmed_;
   if (pending_.size() + confirmed_.size() == kPendingMax) expendable.erase(expendable.begin());
   pending_.emplace(++added_, std::move(revocation));

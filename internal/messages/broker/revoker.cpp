@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "pkg/base/assert.h"
+
 namespace narad::broker {
 namespace {
 
@@ -90,6 +92,7 @@ void Revoker::wake() {
 
 // Each node has a call of its own, so that a silent one delays no other.
 Task<void> Revoker::run() {
+  NARAD_ASSERT(running_);
   co_await yield(env_);  // the caller may be a destructor
   for (;; (void)co_await changed_.wait_for(kRevocationRetry)) {
     for (auto at = topics_.begin(); at != topics_.end();) {
@@ -122,6 +125,7 @@ Task<void> Revoker::ask(TopicId topic, std::string node) {
         !std::ranges::all_of(outcomes.value(), &Result<void>::has_value))
       co_await sleep_for(env_, kRevocationRetry);
   }
+  NARAD_ASSERT(asking_.contains({topic, node}), "a node gets one call at a time for a topic");
   asking_.erase({topic, node});
   changed_.notify_all();
 }
