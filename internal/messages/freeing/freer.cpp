@@ -168,6 +168,7 @@ void Freer::start_visit(const TopicPartition& id, const EntryPtr& entry) {
   if (tasks_.stopping() || std::exchange(entry->busy, true)) return;
   // Whoever waits for space goes first.
   waiting_.emplace(entry->wanted > Offset(0) ? waiting_.begin() : waiting_.end(), id, entry);
+  NARAD_ASSERT(workers_ <= kVisitsMax);
   if (workers_ == kVisitsMax) return;
   ++workers_;
   tasks_.spawn("freeing: visits", work());
@@ -204,10 +205,12 @@ Task<void> Freer::work() {
     waiting_.pop_front();
     co_await visit(std::move(id), std::move(entry));
   }
+  NARAD_ASSERT(workers_ > 0);
   --workers_;
 }
 
 Task<void> Freer::visit(TopicPartition id, EntryPtr entry) {
+  NARAD_ASSERT(entry->busy);
   Result<bool> more = true;
   Offset wanted{0};
   std::optional<Mutex::Guard> turn;
@@ -228,6 +231,7 @@ Task<void> Freer::visit(TopicPartition id, EntryPtr entry) {
                    {"error", more.error()});
   }
   entry->wanted = Offset(0);
+  NARAD_ASSERT(entry->busy, "a partition has one visit at a time");
   entry->busy = false;
   entry->visited_at = now;
   earliest_ = std::min(earliest_, entry->due);
@@ -299,6 +303,10 @@ bool Freer::follow_floor(Offset floor, Entry& entry) const {
 
 void Freer::Entry::update(const Survey& found, const Assignment& row, Nanos boot_time) {
   const LogFacts& log = found.log;
+  NARAD_ASSERT(row.incarnation == incarnation && row.owned_by_move == ownership.by_move);
+  NARAD_ASSERT(!found.owned || (found.owned->incarnation == incarnation &&
+                                found.owned->by_move == ownership.by_move),
+               "the open partition is from another ownership");
   ownership.ages.note(log.segments, log.committed, boot_time);
   if (found.owned)
     ownership.copies_end = std::min(ownership.copies_end, found.owned->log->view()->hwm);
@@ -507,6 +515,7 @@ Task<Result<bool>> Freer::check_inherited(Visit& visit, Entry& entry) {
       }
     }
     if (entry.checked_below < segment.end) {
+      NARAD_ASSERT(segment.base < visit.plan.free_below, "a check only lowers what is freed");
       visit.plan.free_below = segment.base;
       co_return true;
     }
@@ -517,6 +526,7 @@ Task<Result<bool>> Freer::check_inherited(Visit& visit, Entry& entry) {
 
 Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
   const auto& [id, view, topic, row, found, plan, is_short] = visit;
+  NARAD_ASSERT(found.owned != nullptr, "only the open partition knows enough to free");
   // This node must know of every child and every change of the settings that anybody knows of.
   const auto confirm = [&]() -> Result<void> {
     const metastore::ViewPtr now = uses_.metastore.view();
@@ -531,8 +541,12 @@ Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
   Offset examined = entry.examined;
   if (plan.copied > examined) {
     // Proof: the topic is for its children only, and their cursors have passed the records.
+    NARAD_ASSERT(topic.fanout_only && found.log.slowest_child &&
+                     plan.copied <= found.log.slowest_child->next,
+                 "settling records that a consumer or a child still needs");
     const broker::LocalBroker::Copied copied{found.log.copied_from, examined, plan.copied};
     NARAD_CO_TRY(examined, co_await uses_.local.settle_copied(id, row.incarnation, copied));
+    NARAD_ASSERT(examined <= plan.copied);
     if (examined < plan.copied) entry.due = Nanos(0);
   }
   NARAD_CO_TRY(const delivery::ConsumerPositions stored,
@@ -572,6 +586,7 @@ Task<Result<void>> Freer::free_segments(const Visit& visit, Entry& entry) {
 }
 
 Task<Result<void>> Freer::seal(const Visit& visit) {
+  NARAD_ASSERT(visit.found.owned && visit.plan.seal);
   const storage::OpenPartition& owned = *visit.found.owned;
   const Assignment* row = uses_.metastore.view()->assignment(visit.id.topic, visit.id.partition);
   // A freeze that is armed later waits for the seal, as it does for a commit.
@@ -584,6 +599,7 @@ Task<Result<void>> Freer::seal(const Visit& visit) {
 }
 
 Task<Result<void>> Freer::write_stand_ins(const Visit& visit, Entry& entry) {
+  NARAD_ASSERT(visit.found.owned && visit.topic.freed_after_ms());
   storage::OpenPartition& owned = *visit.found.owned;
   if (!owned.log->accepts_commits())
     co_return Error(Errc::unavailable, "the partition takes no commits");

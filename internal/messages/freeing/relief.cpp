@@ -5,11 +5,13 @@
 #include <utility>
 
 #include "internal/cluster/peer/peers.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/messages/interface/backlogs.h"
 #include "internal/storage/datadir/disk_space.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::freeing {
@@ -17,9 +19,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
-constexpr const char* kFreePath = "/peer/v1/free";
+// The request is a wire::FreeCall. The caller only needs to know that a response arrived.
+constexpr peer::Procedure kFree{.path = "/peer/v1/free", .lane = peer::Lane::data, .deadline = 4s};
 constexpr Nanos kReliefTick = 1s;
-constexpr Nanos kFreeCallDeadline = 4s;
 // The owner's next call tells a follower what has been freed.
 constexpr Nanos kFollowerDelay = 100ms;
 constexpr Nanos kRestAfterRefusal = 5s;
@@ -100,13 +102,12 @@ Relief::Relief(Env& env, Uses uses, Freer& freer)
       round_ended_(env) {}
 
 void Relief::add_route(peer::Server& server) {
-  server.route(
-      cat("POST ", kFreePath), peer::Lane::data, [this](peer::Sender from, http::Request r) {
-        const auto serve_call = [this, node = std::move(from.node_id)](wire::FreeCall call) {
-          return serve(std::move(call), node);
-        };
-        return serve_free(serve_call, std::move(r));
-      });
+  server.route(kFree, [this](peer::Sender from, http::Request r) {
+    const auto serve_call = [this, node = std::move(from.node_id)](wire::FreeCall call) {
+      return serve(std::move(call), node);
+    };
+    return serve_free(serve_call, std::move(r));
+  });
 }
 
 bool Relief::any_topic_frees() {
@@ -132,6 +133,7 @@ Task<void> Relief::watch_disks() {
       continue;
     }
     const Nanos began = env_.clock.mono();
+    NARAD_ASSERT(rounds_ended_ == rounds_begun_, "rounds do not overlap");
     ++rounds_begun_;
     co_await run_round(urgent);
     rounds_ended_ = rounds_begun_;
@@ -325,9 +327,7 @@ Task<bool> Relief::call(std::string node, wire::FreeCall body) {
     co_return true;
   }
   if (uses_.peers == nullptr) co_return false;
-  peer::Call call(http::Method::post, kFreePath, wire::encode(body));
-  const auto response =
-      co_await uses_.peers->call(node, peer::Lane::data, std::move(call), kFreeCallDeadline);
+  const auto response = co_await peer::send(*uses_.peers, node, kFree, wire::encode(body));
   co_return response.has_value();
 }
 

@@ -4,6 +4,7 @@
 #include <tuple>
 
 #include "internal/core/model/disks/disk_space.h"
+#include "pkg/base/assert.h"
 
 namespace narad::freeing {
 namespace {
@@ -209,6 +210,7 @@ bool is_old_enough(const SegmentInfo& segment, const LogFacts& log, const Terms&
 }
 
 Plan plan_freeing(const LogFacts& log, const Terms& terms) {
+  NARAD_ASSERT(log.objects < log.segments.size(), "the active segment is local");
   const Offset frontier = frontier_of(log);
   Plan plan{.floor = floor_of(log)};
   if (terms.fanout_only && log.slowest_child &&
@@ -254,6 +256,9 @@ Plan plan_freeing(const LogFacts& log, const Terms& terms) {
       plan.waits_for = log.active_since;
     }
   }
+  NARAD_ASSERT(plan.free_below <= plan.floor, "freeing records that are still needed");
+  NARAD_ASSERT(plan.carry_below <= needed_from(log), "a carry must free what it has copied");
+  NARAD_ASSERT(plan.carry_below == Offset(0) || (terms.frees && plan.carry_below > frontier));
   return plan;
 }
 

@@ -2,10 +2,13 @@
 
 #include <utility>
 
+#include "pkg/base/assert.h"
+
 namespace narad::freeing {
 
 void SteadyAges::note(const std::vector<seglog::SegmentInfo>& segments, Offset committed,
                       Nanos now) {
+  NARAD_ASSERT(!segments.empty());
   const std::map<Offset, Nanos> known = std::exchange(committed_by_, {});
   const auto keep = [&](Offset end) {
     const auto earlier = known.lower_bound(end);
