@@ -1,5 +1,6 @@
 #include "internal/messages/queue_admin/delay_limit.h"
 
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::queue_admin {
@@ -48,6 +49,7 @@ Task<void> DelayLimit::refresh(std::string topic, std::shared_ptr<Counts> counts
     }
   }
   counts->known_at = env_.clock.mono();
+  NARAD_ASSERT(counts->refreshing, "a topic has one refresh at a time");
   counts->refreshing = false;
   counts->refreshed.notify_all();
 }

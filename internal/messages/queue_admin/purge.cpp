@@ -9,6 +9,7 @@
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/words.h"
 #include "pkg/reasons/reasons.h"
 
@@ -108,6 +109,7 @@ Task<messages::PurgeReport> Service::purge_delayed(const Topic& child,
 
 Task<Result<std::uint64_t>> Service::purge_at_owner(const Assignment& row, wire::PurgeCall call,
                                                     bool forgets_ids) {
+  NARAD_ASSERT(!call.end, "only the owner may name the end of a purge");
   const auto ask = [&] {
     return row.owner_node == node_id_
                ? uses_.local.purge(call)
@@ -166,6 +168,8 @@ Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
     co_return report;
   }
 
+  NARAD_ASSERT(request.partial || report.obstacles.empty(),
+               "only a partial purge passes an obstacle");
   ConcurrentTasks calls(env_);
   std::vector<ConcurrentTasks::Slot<Result<std::uint64_t>>> answers;
   answers.reserve(now->topic.partitions);

@@ -6,6 +6,7 @@
 #include "internal/core/model/names.h"
 #include "internal/core/model/queues/key_scan.h"
 #include "internal/security/rights.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/text.h"
 
 namespace narad::queue_admin {
@@ -74,6 +75,7 @@ Result<Message> redriven_message(const metastore::State& state, const Topic& fro
   MessageAttributes attributes = decode_attributes(record.attributes);
   std::vector<DeadLetterOrigin>& origins = attributes.origins;
   NARAD_TRY(const Topic* to, find_redrive_target(state, order, origins));
+  NARAD_ASSERT(to != nullptr, "check_redrive() has found the target in this state");
   NARAD_TRY(check_redrive_grant(state, order, GrantAction::produce, to->name));
 
   const auto origin = std::ranges::find(origins, to->incarnation, &DeadLetterOrigin::incarnation);
@@ -95,6 +97,7 @@ Result<Message> redriven_message(const metastore::State& state, const Topic& fro
   } else if (!record.key.empty()) {
     home = partition_of_key(record.key, to->partitions);
   }
+  NARAD_ASSERT(home.value() < to->partitions);
   // A message that returns to a dead-letter topic still knows how it got there.
   origins.erase(attributes.returned ? origin : origins.begin(), origins.end());
   attributes.delay.reset();

@@ -8,6 +8,7 @@
 #include "internal/messages/queue_admin/redrive_rules.h"
 #include "internal/messages/schemas/schemas.h"
 #include "internal/security/rates.h"
+#include "pkg/base/assert.h"
 #include "pkg/base/shorten.h"
 #include "pkg/metrics/registry.h"
 #include "pkg/reasons/reasons.h"
@@ -27,6 +28,7 @@ std::string stored_text(std::string_view text) { return abridged(text, kRedriveT
 
 // Returns the time that the redrive's rate allows for the messages that a step can move.
 Nanos share_of_rate(const Redrive& redrive, const PeekPage& page) {
+  NARAD_ASSERT(redrive.order.rate != 0);
   const std::int64_t ready =
       std::ranges::count(page.records, MessageState::ready, &PeekedRecord::state);
   return Nanos(1s) * std::min<std::int64_t>(ready, redrive_batch_size(redrive)) /
@@ -148,6 +150,7 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     skipped.to = std::max(skipped.to, step.report.next);
     const std::uint64_t moved = step.report.tally.moved;
     const auto held = static_cast<std::uint32_t>(step.held.leases.size());
+    NARAD_ASSERT(moved <= held && moved <= step.records_max, "a step moves only what it holds");
     const bool lacks_room = !taken && taken.error().has(reasons::kNoRoom);
     const bool shrinks = lacks_room && step.records_max > 1;
     if (taken) records_max = std::min<std::uint32_t>(2 * records_max, kRedriveBatchMax);
@@ -166,10 +169,12 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     pause = taken ? kRedrivePauseMin : std::min(2 * pause, kRedrivePauseMax);
     if (!taken) co_await sleep_for(env_, pause);
   }
+  NARAD_ASSERT(working_.contains(incarnation), "a topic has one worker");
   working_.erase(incarnation);
 }
 
 Task<Result<void>> Redriver::take_step(Step& step) {
+  NARAD_ASSERT(step.records_max > 0 && step.records_max <= kRedriveBatchMax);
   const Redrive& redrive = step.redrive;
   const Topic& from = step.row->topic;
   if (auto may = check_redrive(*uses_.metastore.view(), from, redrive.order); !may) {
@@ -323,6 +328,8 @@ Task<Result<void>> Redriver::check_schema(metastore::TopicRowPtr topic, MessageP
 
 Task<Result<void>> Redriver::commit_and_settle(Step& step, TopicPartition to) {
   Step::Part& part = step.parts.at(to);
+  NARAD_ASSERT(step.guard.has_value(), "a hand-over must wait for this copy");
+  NARAD_ASSERT(part.commit.records.size() == part.handles.size(), "each ack needs its copy");
   NARAD_CO_TRY(co_await dispatch::commit_directly(env_, uses_.target, to, std::move(part.commit)));
 
   // Proof for the ack, after which nobody gets these messages from the dead-letter topic: their
@@ -333,6 +340,7 @@ Task<Result<void>> Redriver::commit_and_settle(Step& step, TopicPartition to) {
   for (int attempt = 1;; ++attempt) {
     const auto results =
         co_await uses_.broker.settle_batch(from.name, from.incarnation, part.handles, ack);
+    NARAD_ASSERT(results.size() == part.handles.size());
     const auto failed = std::ranges::find_if(
         results, [](const Result<void>& r) { return !r && r.error().code() != Errc::gone; });
     if (failed == results.end()) break;
