@@ -295,7 +295,7 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
        {"consumer"}},
       {"GET /v1/topics/{topic}/consumers", "/v1/topics/orders/consumers", "", {"owner"}},
       {"POST /v1/topics/{topic}/purge", "/v1/topics/orders/purge", "", {"owner"}},
-      {"POST /v1/topics/{topic}/discard", "/v1/topics/orders/discard?key=k", "", {"owner"}},
+      {"POST /v1/topics/{topic}/discard", "/v1/topics/orders/discard?key=k", "", {}},
       {"POST /v1/topics/{topic}/redrives", "/v1/topics/orders/redrives", "", {"consumer"}},
       {"GET /v1/topics/{topic}/redrives", "/v1/topics/orders/redrives", "", {"consumer"}},
       {"GET /v1/topics/{topic}/redrives/{id}", "/v1/topics/orders/redrives/1", "", {"consumer"}},
@@ -474,6 +474,19 @@ TEST(Rights, EveryRouteAndUser_AreAllowedExactlyAsTheContractSays) {
   for (const RouteSpec& spec : route_table(Options{})) {
     EXPECT_TRUE(covered.contains(spec.pattern)) << spec.pattern << " has no case here";
   }
+}
+
+TEST(Rights, Discard_NeedsAnOwnerWhoMayConsume) {
+  Secured f;
+  f.add("owner", {{GrantAction::create, {"orders"}}});
+  f.add("reader", {{GrantAction::create, {"orders"}}, {GrantAction::consume, {"orders"}}});
+  const std::string probe = "/v1/topics/orders/discard?contains=secret&dry_run=true";
+  f.owned("owner");
+  f.as("owner");
+  EXPECT_NE(f.error(f.post(probe)).find("no consume grant"), std::string::npos);
+  f.edit_owner("orders", "reader");
+  f.as("reader");
+  EXPECT_EQ(f.post(probe).status, 503) << "the fixture has no queues";
 }
 
 TEST(Rights, Creator_BecomesTheOwnerWhateverTheBodySays) {

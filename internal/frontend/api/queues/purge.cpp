@@ -41,6 +41,10 @@ Task<http::Response> purge(Context& context, http::Request request) {
 
 Task<http::Response> discard(Context& context, http::Request request) {
   LogSink& log = context.env.log;
+  const Call& call = call_of(request);
+  // The count of the matches reveals what the messages contain.
+  if (auto denied = check_right(Right::consume, request, call.caller, *context.broker.view()))
+    co_return std::move(*denied);
   const auto parsed = parse_discard_query(http::Query(request.query()));
   if (!parsed) co_return fail(log, "discard", parsed.error());
   const DiscardQuery& query = parsed.value();
@@ -48,7 +52,6 @@ Task<http::Response> discard(Context& context, http::Request request) {
   if (!row) co_return fail(log, "discard", row.error());
   const Topic& topic = row.value()->topic;
   messages::DiscardRequest wanted{query.filter, query.state, std::nullopt, query.dry_run};
-  const Call& call = call_of(request);
   call.target = cat(topic.name, query.dry_run ? " (dry run)" : "");
   call.details = {cat("filter ", filter_json(query.filter))};
   if (query.state) call.details.push_back(cat("state ", to_string(*query.state)));
