@@ -3,6 +3,7 @@
 
 #include <gtest/gtest.h>
 
+#include "internal/core/model/topics/exact_visibility.h"
 #include "internal/frontend/api/api_for_test.h"
 #include "internal/frontend/sqs/policies.h"
 #include "internal/frontend/sqs/sqs_for_test.h"
@@ -42,6 +43,17 @@ TEST(SqsAttributes, Import_StoresThoseThatWorkAndNotesTheOthers) {
       200);
   EXPECT_EQ(f.post("/v1/cluster/export").body.find("RedrivePolicy"), std::string::npos)
       << "the stored policy is out of date";
+}
+
+TEST(SqsAttributes, ImportOfAnExactVisibilityBelowItsLevel_IsRefusedAndChangesNothing) {
+  api::Fixture f;
+  f.broker.set_level(kExactVisibilityLevel - 1);
+  const http::Response response = f.post(
+      "/v1/cluster/import",
+      R"({"topics":[{"name":"a"},{"name":"b","sqs_attributes":{"ExactVisibilityTimeout":"true"}}]})");
+  EXPECT_EQ(response.status, 409) << response.body;
+  EXPECT_EQ(response.headers.get("X-Narad-Reason"), cat("feature_level=", kExactVisibilityLevel));
+  EXPECT_EQ(f.broker.view()->topics.size(), 0u);
 }
 
 TEST(SqsAttributes, EachThatIsSet_ReadsBackEqual) {

@@ -81,7 +81,8 @@ Task<http::Response> export_definitions(Context& context, http::Request request)
 Task<http::Response> import_definitions(Context& context, http::Request request) {
   const Call& call = call_of(request);
   const auto refused = [&](const Error& error) {
-    if (error.has(reasons::kTopicProtected) || error.has(reasons::kLossNotAccepted))
+    if (error.has(reasons::kTopicProtected) || error.has(reasons::kLossNotAccepted) ||
+        error.has(reasons::kFeatureLevel))
       return fail(context.env.log, "import", error);
     const Errc code = error.code() == Errc::forbidden ? Errc::forbidden : Errc::invalid_argument;
     return fail(context.env.log, "import",

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "internal/cluster/metastore/children.h"
+#include "internal/core/model/topics/exact_visibility.h"
 #include "internal/frontend/api/topics/schema_routes.h"
 #include "internal/frontend/api/topics/shorter_retention.h"
 #include "internal/frontend/api/topics/topic_json.h"
@@ -14,6 +15,7 @@
 #include "pkg/base/words.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 namespace {
@@ -264,6 +266,14 @@ Task<Result<void>> Importer::add_keys(const UserDefinition& wanted) {
 
 Result<metastore::TopicPatch> Importer::patch_of(const TopicDefinition& wanted) const {
   metastore::TopicPatch patch = wanted.settings;
+  // Leaving the attribute out would make the backoff delay each visibility timeout for good.
+  if (view()->feature_level < kExactVisibilityLevel &&
+      std::ranges::count(patch.annotations.set, kExactVisibility, &Annotation::name) > 0) {
+    return Error(Errc::conflict,
+                 cat("the SQS attribute ExactVisibilityTimeout needs cluster feature level ",
+                     kExactVisibilityLevel, ": finish the upgrade; see narad cluster features"))
+        .with_reason(reasons::kFeatureLevel, kExactVisibilityLevel);
+  }
   patch.partitions.reset();
   if (patch.is_protected == false) patch.is_protected.reset();
   NARAD_TRY(resolve_settings(patch, default_topic(context_.options), kDefinitions));
