@@ -65,6 +65,11 @@ std::string why_not_manager(const Caller& caller, const Topic& topic) {
              ", but has no create grant that matches it: ask an admin for that grant");
 }
 
+bool owner_lacks_grant(const metastore::State& state, const Topic& topic) {
+  const Caller owner = state.users.get(topic.owner);
+  return owner && !may_manage(owner, &topic);
+}
+
 Result<void> check_link_reveals_nothing(const metastore::State& state, const Caller& caller,
                                         std::string_view from, std::string_view to) {
   if (may(caller, GrantAction::consume, from)) return ok();

@@ -28,6 +28,8 @@ bool may(const Caller& caller, GrantAction action, std::string_view topic);
 bool may_manage(const Caller& caller, const Topic* topic);
 // Returns the reason, as a sentence without its subject. REQUIRES: may_manage() is false.
 std::string why_not_manager(const Caller& caller, const Topic& topic);
+// Returns whether the topic's owner is a user who may not manage it.
+bool owner_lacks_grant(const metastore::State& state, const Topic& topic);
 // Returns forbidden if a link that carries messages from one topic to another would let the caller
 // read what it may not consume: in that topic, or in one that it passes messages on to.
 Result<void> check_link_reveals_nothing(const metastore::State& state, const Caller& caller,

@@ -108,6 +108,7 @@ CommandSpec doctor_command() {
           "- dead_letter_link: the user who set a topic's dead-letter topic, or the topic's owner, "
           "lacks the grants for that link.\n"
           "- child_link: the owner of a child may consume it, but not its parent.\n"
+          "- owner_without_grant: the owner of a topic has no create grant on it.\n"
           "- queue_not_protected: an SQS queue has a denying Policy or an encryption attribute, "
           "which has no effect.\n"
           "- messages_expired, consumers_behind, new_dead_letters, dead_letters_stuck, "

@@ -323,6 +323,16 @@ void check_retention(const QueueFacts& q, Collector& out) {
               q.is_parent ? " --fanout-only" : " --retention DURATION"));
 }
 
+void check_owner(const QueueFacts& q, Collector& out) {
+  if (q.owner_without_grant.empty()) return;
+  out.add({warning, "owner_without_grant",
+           "Owners have no create grant on their topics, so they cannot change, purge or delete "
+           "them.",
+           "Run narad user grant USER --grant create:TOPIC, with the user's other grants. If that "
+           "user is not to manage the topic, run narad topic edit TOPIC --owner admin."},
+          cat(q.topic, ": ", q.owner_without_grant));
+}
+
 void check_queue(const QueueFacts& q, Collector& out) {
   const std::string expiry = format_rfc3339(UnixMillis(q.expires_s * 1000));
   if (q.overdue) {
@@ -434,6 +444,7 @@ std::vector<Finding> diagnose(const Facts& facts) {
   check_topics(facts, out);
   for (const QueueFacts& queue : facts.queues) {
     check_retention(queue, out);
+    check_owner(queue, out);
     check_queue(queue, out);
   }
   std::vector<Finding> all = std::move(out).take();

@@ -69,6 +69,7 @@ struct QueueFacts {
   std::optional<std::int64_t> finished_kept_ms = {};
   bool is_replica = false, is_parent = false;
   std::uint64_t unsettled_bytes = 0;
+  std::string owner_without_grant = {};  // the owner, if it lacks a create grant on the topic
 };
 
 // The limits on copying that are in the metadata, in bytes per second.
@@ -140,6 +141,7 @@ inline constexpr std::string_view kChecks[] = {"data_lost",
                                                "new_dead_letters",
                                                "dead_letter_link",
                                                "child_link",
+                                               "owner_without_grant",
                                                "queue_not_protected",
                                                "dispatch_behind",
                                                "fanout_behind",

@@ -166,13 +166,14 @@ TEST(Doctor, TopicsAtRisk_AreNamed) {
                   {"f", 0, "", 0, false, "doubtful"},
                   {.topic = "g", .paused = true},
                   {.topic = "h", .unattended = true},
-                  {.topic = "i", .ineffective_attributes = "Policy"}};
-  EXPECT_THAT(
-      diagnosis(facts),
-      ElementsAre(HasSubstr("! overdue_messages [d: kept until 1970-01-01T00:01:00"),
-                  HasSubstr("expiring_messages [c: from 1970"), "ack_limit [b: 2 partitions]",
-                  "topic_paused [g]", HasSubstr("no_consumers [h: "), "dead_letter_link [e]",
-                  "child_link [f]", "queue_not_protected [i: Policy]"));
+                  {.topic = "i", .ineffective_attributes = "Policy"},
+                  {.topic = "j", .owner_without_grant = "ann"}};
+  EXPECT_THAT(diagnosis(facts),
+              ElementsAre(HasSubstr("! overdue_messages [d: kept until 1970-01-01T00:01:00"),
+                          HasSubstr("expiring_messages [c: from 1970"),
+                          "ack_limit [b: 2 partitions]", "topic_paused [g]",
+                          HasSubstr("no_consumers [h: "), "dead_letter_link [e]", "child_link [f]",
+                          "owner_without_grant [j: ann]", "queue_not_protected [i: Policy]"));
 }
 
 TEST(Doctor, TopicsWithARetention_AreListedWithACommandThatKeepsTheirReplay) {

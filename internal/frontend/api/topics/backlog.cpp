@@ -142,6 +142,7 @@ Task<std::vector<findings::QueueFacts>> collect_queue_facts(Context& context) {
       facts.ineffective_attributes = ineffective_attributes_of(context.options, topic);
       facts.unattended = summary.has_all_consumers && is_unattended(topic, backlog) &&
                          !dead_letters.contains(topic.incarnation);
+      if (security::owner_lacks_grant(*view, topic)) facts.owner_without_grant = topic.owner;
       facts.retention_ms = topic.retention_ms;
       if (topic.keep_acked != kKeepAckedForever)
         facts.finished_kept_ms = topic.freed_after_ms().value_or(topic.retention_ms);

@@ -70,6 +70,20 @@ TEST(Backlog, WithSecurity_ShowsOnlyTopicsThatTheCallerMayRead) {
   EXPECT_THAT(backlogs.asked, ElementsAre("orders"));
 }
 
+TEST(Backlog, OwnerWithoutACreateGrant_IsAFindingOfTheDoctor) {
+  FakeBacklogs backlogs;
+  Fixture f(backlogs.options());
+  const metastore::CreateUser ann{
+      "ann", kHashOfPw, {{GrantAction::create, {"a"}}}, false, UnixMillis(1)};
+  ASSERT_TRUE(f.broker.apply(ann).done());
+  for (const char* name : {"a", "b"}) {
+    f.topic(name);
+    ASSERT_EQ(f.patch(cat("/v1/topics/", name), R"({"owner":"ann"})").status, 200);
+  }
+  f.topic("without-owner");
+  EXPECT_THAT(f.get("/v1/cluster/findings").body, HasSubstr(R"("affected":["b: ann"])"));
+}
+
 TEST(Backlog, RatesAndConsumers_AreShown) {
   FakeBacklogs backlogs;
   Fixture f(backlogs.options());

@@ -107,7 +107,7 @@ Task<http::Response> detach_child(Context& context, http::Request request) {
   if (!view->topics.contains(child)) co_return no_child(child);
   if (check_manage(call.caller, *view, parent) && check_manage(call.caller, *view, child)) {
     co_return forbidden(cat("user ", security::name_of(call.caller), " owns neither ", parent,
-                            " nor ", child, ", and has no admin grant"));
+                            " nor ", child, " with a create grant on it, and has no admin grant"));
   }
   Result<LossGuard> guard = LossGuard::of(context, request);
   if (!guard) co_return fail(context.env.log, kOp, guard.error());
