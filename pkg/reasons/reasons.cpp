@@ -9,9 +9,10 @@ namespace narad::reasons {
 namespace {
 
 constexpr std::array kSent{
-    kNothingChanged,  kTopicNotFound,   kRecord,         kFeatureLevel, kLevelRising,
-    kPurgeIncomplete, kRedriveRunning,  kDataMissing,    kObjectStore,  kDeduplicationFull,
-    kTopicFull,       kCompleteButFull, kTopicProtected, kNoRoom,       kLossNotAccepted};
+    kNothingChanged,    kTopicNotFound,   kRecord,         kFeatureLevel, kLevelRising,
+    kPurgeIncomplete,   kRedriveRunning,  kDataMissing,    kObjectStore,  kDeduplicationFull,
+    kTopicFull,         kCompleteButFull, kTopicProtected, kNoRoom,       kLossNotAccepted,
+    kNoDeadLetterTopic, kInvalidSettings};
 
 }  // namespace
 

@@ -33,6 +33,10 @@ inline constexpr ErrorReason kTopicProtected{"topic_protected"};
 // The request would give up unsettled messages, or may, and lacks accept_loss. The number says how
 // many were counted.
 inline constexpr ErrorReason kLossNotAccepted{"loss_not_accepted"};
+// The dead-letter topic that the request names does not exist.
+inline constexpr ErrorReason kNoDeadLetterTopic{"no_dead_letter_topic"};
+// A new topic was refused for its settings, so creating its dead-letter topic would not help.
+inline constexpr ErrorReason kInvalidSettings{"invalid_settings"};
 // Only between nodes: a follower has no space for records from before the caller's epoch, and its
 // process knows that its log has every record that was committed while it was in sync.
 inline constexpr ErrorReason kCompleteButFull{"complete_but_full"};

@@ -6,12 +6,12 @@
 
 #include "cmd/narad/common/format.h"
 #include "cmd/narad/topics/setting_flags.h"
-#include "internal/cluster/metastore/rules/retry_rules.h"
 #include "internal/core/model/names.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/json/decode.h"
 #include "pkg/json/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
 namespace {
@@ -206,10 +206,11 @@ Task<Result<client::Answer>> add_job_queue(Session& s, std::string body) {
   if (s.args.integer("max-deliveries") == 0) co_return co_await post_topic(s, std::move(body));
   const std::string dead = s.args.text("dead-letter-topic");
   NARAD_CO_TRY(const std::uint64_t copies, co_await default_copies(s));
-  NARAD_CO_TRY(co_await has_dead_letter_topic(s, copies));
+  NARAD_CO_TRY(const bool has_target, co_await has_dead_letter_topic(s, copies));
   // The server checks nearly all settings before it looks for the dead-letter topic.
   auto created = co_await post_topic(s, body);
-  if (created || !created.error().text().ends_with(metastore::missing_target_text(dead)))
+  if (created || has_target || created.error().code() != Errc::invalid_argument ||
+      created.error().has(reasons::kInvalidSettings))
     co_return created;
   NARAD_CO_TRY(const bool has_added, co_await add_dead_letter_topic(s, copies));
   created = co_await post_topic(s, std::move(body));

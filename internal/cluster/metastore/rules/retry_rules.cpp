@@ -5,6 +5,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::metastore {
 namespace {
@@ -48,7 +49,10 @@ Result<void> bind_target(const State& state, const std::string& name, Topic& top
   }
   if (name == topic.name) return bad_input("a topic cannot be its own dead-letter topic");
   const TopicRow* target = state.topics.find(name);
-  if (target == nullptr) return bad_input(missing_target_text(name));
+  if (target == nullptr) {
+    return bad_input(cat("the dead-letter topic ", name, " does not exist: create it first"))
+        .with_reason(reasons::kNoDeadLetterTopic);
+  }
   if (target->topic.fanout_delay_ms != 0) {
     return Error(Errc::conflict,
                  cat(name, " is a delay child and takes messages only from its parent, so it ",
@@ -95,10 +99,6 @@ Result<void> check_settings(const Topic& t) {
 }
 
 }  // namespace
-
-std::string missing_target_text(std::string_view name) {
-  return cat("the dead-letter topic ", name, " does not exist: create it first");
-}
 
 Result<void> set_retries(const State& state, const RetryPatch& patch, Topic& topic) {
   if (patch.max_deliveries == 0U || patch.dead_letter_topic == "") {

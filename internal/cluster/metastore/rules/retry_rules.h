@@ -11,9 +11,6 @@
 
 namespace narad::metastore {
 
-// Returns the text of the error for a dead-letter topic that does not exist. Clients recognise it.
-std::string missing_target_text(std::string_view name);
-
 // Changes the retry settings of `topic`, which need not be in the state yet. Turning off either
 // max_deliveries or dead_letter_topic turns off both. After an error, `topic` must be discarded.
 // Errors: invalid_argument for a value out of range, one of those two settings without the other,

@@ -65,6 +65,19 @@ TEST(RetrySettings, BadValues_AreRefusedWithTheirLimits) {
               answers(409, "cycle"));
 }
 
+TEST(RetrySettings, RefusedTopic_SaysWhetherCreatingItsTargetWouldHelp) {
+  Retries f;
+  const auto reason_for = [&f](std::string_view fields) {
+    const http::Response response = f.post(
+        "/v1/topics",
+        cat(R"({"name":"jobs","max_deliveries":3,"dead_letter_topic":"absent")", fields, "}"));
+    return cat(response.status, " ", response.headers.get("X-Narad-Reason").value_or(""));
+  };
+  EXPECT_EQ(reason_for(""), "400 no_dead_letter_topic");
+  for (const char* fields : {R"(,"partitions":9999)", R"(,"schema":{"type":7})", R"(,"colour":1)"})
+    EXPECT_EQ(reason_for(fields), "400 invalid_settings") << fields;
+}
+
 TEST(RetrySettings, NamingATarget_NeedsAProduceGrantOnIt) {
   Retries f;
   f.add("ann", {{GrantAction::create, {"*"}}, {GrantAction::produce, {"dead"}}});

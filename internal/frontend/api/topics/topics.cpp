@@ -16,6 +16,7 @@
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
+#include "pkg/reasons/reasons.h"
 
 namespace narad::api {
 namespace {
@@ -131,25 +132,7 @@ Task<http::Response> apply_change(Context& context, const Call& call, LossGuard 
   co_return http::json_response(200, topic_body(row->topic, report.value()));
 }
 
-}  // namespace
-
-http::Response fail_write(Context& context, const Call& call, std::string_view op,
-                          const Error& error) {
-  if (error.code() == Errc::unknown_outcome) call.outcome_unknown = true;
-  const bool control_plane =
-      error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome;
-  return fail(context.env.log, op,
-              control_plane ? error.with_context("control plane temporarily unavailable") : error);
-}
-
-http::Response fail_operation(Context& context, const Call& call, std::string_view op,
-                              const Error& error) {
-  if (error.code() != Errc::unknown_outcome) return fail_write(context, call, op, error);
-  call.outcome_unknown = true;
-  return fail(context.env.log, op, error);
-}
-
-Task<http::Response> create_topic(Context& context, http::Request request) {
+Task<http::Response> create_requested_topic(Context& context, http::Request request) {
   const Call& call = call_of(request);
   auto body = read_create(std::move(request.body));
   if (!body) co_return fail(context.env.log, "create topic", body.error());
@@ -190,6 +173,32 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
   if (!topic) co_return fail_write(context, call, "create topic", topic.error());
   const ChangeReport report{surprises_of(nullptr, topic.value(), names_keep_acked)};
   co_return http::json_response(201, topic_body(topic.value(), report));
+}
+
+}  // namespace
+
+http::Response fail_write(Context& context, const Call& call, std::string_view op,
+                          const Error& error) {
+  if (error.code() == Errc::unknown_outcome) call.outcome_unknown = true;
+  const bool control_plane =
+      error.code() == Errc::unavailable || error.code() == Errc::unknown_outcome;
+  return fail(context.env.log, op,
+              control_plane ? error.with_context("control plane temporarily unavailable") : error);
+}
+
+http::Response fail_operation(Context& context, const Call& call, std::string_view op,
+                              const Error& error) {
+  if (error.code() != Errc::unknown_outcome) return fail_write(context, call, op, error);
+  call.outcome_unknown = true;
+  return fail(context.env.log, op, error);
+}
+
+Task<http::Response> create_topic(Context& context, http::Request request) {
+  http::Response response = co_await create_requested_topic(context, std::move(request));
+  // A missing dead-letter topic has a reason of its own.
+  if (response.status == 400 && !response.headers.get(reasons::kHeader))
+    response.headers.add(reasons::kHeader, std::string(reasons::kInvalidSettings.name));
+  co_return response;
 }
 
 Task<http::Response> list_topics(Context& context, http::Request request) {

@@ -71,7 +71,7 @@ async function createJobQueue(user, name, given) {
   }
   // The server checks nearly all settings before it looks for the dead-letter topic.
   return create().catch(async error => {
-    if (!error.message.includes(`the dead-letter topic ${dead} does not exist`)) throw error;
+    if (error.status !== 400 || error.reasons.includes('invalid_settings')) throw error;
     await request('POST', '/v1/topics', {name: dead, partitions: 1, ...shared});
     return create();
   });
