@@ -13,6 +13,7 @@ using testing::HasSubstr;
 using testing::Not;
 
 struct Creating : Fixture {
+  using Fixture::Fixture;
   http::Response create(const std::string& name, const std::string& more = {}) {
     return post("/v1/topics", cat(R"({"name":")", name, "\"", more, "}"));
   }
@@ -24,8 +25,8 @@ struct Creating : Fixture {
 // ---- topics -----------------------------------------------------------------------------------
 
 TEST(TopicRules, RetentionZero_KeepsForEver) {
-  Creating f;
-  const std::int64_t by_default = Options{}.default_retention_ms;
+  const std::int64_t by_default = 604'800'000;
+  Creating f(Options{.default_retention_ms = by_default});
   f.topic("zero", R"(,"retention_ms":0)");
   f.topic("absent");
   EXPECT_EQ(f.retention("zero"), 0);

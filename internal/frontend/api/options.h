@@ -32,7 +32,7 @@ inline constexpr std::size_t kMovesShownMax = 1'000;  // ended moves per respons
 struct Options {
   std::uint32_t default_partitions = 3;
   std::uint32_t max_partitions = 108;
-  std::int64_t default_retention_ms = 604'800'000;  // 0 = keep for ever
+  std::int64_t default_retention_ms = 0;  // 0 = keep for ever
   std::int64_t default_visibility_timeout_ms = kVisibilityTimeoutMillis;
   std::int64_t default_max_in_flight = 1024;
   std::int64_t default_max_acked_ahead = 100'000'000;

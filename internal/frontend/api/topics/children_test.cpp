@@ -30,7 +30,7 @@ struct Children : SecuredFixture, Fanout {
       return answer(
           std::vector(row->topic.partitions, metastore::OffsetRange{Offset(5), Offset(9)}));
     };
-    topic("orders", R"(,"partitions":2)");
+    topic("orders", R"(,"partitions":2,"retention_ms":604800000)");
     topic("audit");
   }
   Task<std::vector<ChildLag>> lag(metastore::ViewPtr, std::string) override { co_return lags; }

@@ -48,14 +48,8 @@ TEST(JobDefaults, TopicThatBecomesAnArchive_KeepsItsAckedMessages) {
             0);
 }
 
-Options without_retention() {
-  Options options;
-  options.default_retention_ms = 0;
-  return options;
-}
-
 TEST(JobDefaults, ForeverByDefault_FreesFinishedWorkAndOnlyARequestMakesAnArchive) {
-  DefaultsFixture f(without_retention());
+  DefaultsFixture f;
   const Topic usual = f.created("usual");
   EXPECT_EQ(usual.retention_ms, 0);
   EXPECT_EQ(usual.keep_acked, 3'600'000);
@@ -67,7 +61,7 @@ TEST(JobDefaults, ForeverByDefault_FreesFinishedWorkAndOnlyARequestMakesAnArchiv
 }
 
 TEST(JobDefaults, ForeverByDefault_AResetKeepsFreeingAndARequestEndsIt) {
-  DefaultsFixture f(without_retention());
+  DefaultsFixture f;
   (void)f.created("t", R"(,"retention_ms":7200000)");
   const auto stored = [&f] { return f.broker.view()->topics.get("t")->topic; };
   ASSERT_EQ(f.patch("/v1/topics/t", R"({"reset_retention":true})").status, 200);
@@ -80,7 +74,7 @@ TEST(JobDefaults, ForeverByDefault_AResetKeepsFreeingAndARequestEndsIt) {
 
 TEST(JobDefaults, ImportMakesAnArchiveButNamesTheHour_ANoteSaysSo) {
   DefaultsFixture f;
-  (void)f.created("t");
+  (void)f.created("t", R"(,"retention_ms":7200000)");
   const std::string file = R"({"topics":[{"name":"t","retention_ms":-1,"keep_acked_ms":3600000}]})";
   const auto has_note = [&] {
     return f.post("/v1/cluster/import", file).body.find("still frees acked") != std::string::npos;

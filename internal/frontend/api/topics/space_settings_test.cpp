@@ -78,7 +78,7 @@ TEST(KeepAcked, OnlyAReplica_TakesItsParentsValue) {
 
 TEST(KeepAcked, EachValue_IsShownAsItWasSent) {
   SpaceFixture f;
-  f.topic("t");
+  f.topic("t", R"(,"retention_ms":7200000)");
   for (const std::string_view value : {"0", "-1", "1", "9223372036854775807"}) {
     const std::string member = cat(R"("keep_acked_ms":)", value, '}');
     EXPECT_THAT(f.changed('{' + member), HasSubstr(member));

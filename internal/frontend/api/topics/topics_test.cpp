@@ -6,7 +6,7 @@ namespace narad::api {
 namespace {
 
 constexpr const char* kOrders =
-    R"({"name":"orders","id":"0000000000000065","partitions":3,"retention_ms":604800000,)"
+    R"({"name":"orders","id":"0000000000000065","partitions":3,"retention_ms":0,)"
     R"("visibility_timeout_ms":30000,)"
     R"("max_in_flight_per_partition":1024,"max_acked_ahead_per_partition":100000000,)"
     R"("created_at":1783615000,"redelivery_backoff_ms":1000,"redelivery_backoff_multiplier":2,)"
@@ -154,7 +154,7 @@ TEST(GetTopic, UnreachableOwner_IsNoPartialAnswer) {
 }
 
 TEST(ChangeTopic, Settings_AnswerTheTopicAfterwards) {
-  Fixture f;
+  Fixture f(Options{.default_retention_ms = 604'800'000});
   f.topic("orders");
   auto response = f.patch("/v1/topics/orders", R"({"retention_ms":3600000})");
   EXPECT_EQ(response.status, 200);
