@@ -24,13 +24,13 @@ constexpr Nanos kJournalWait = std::chrono::seconds(1);
 // How long a refusal waits for the leader, before the followers are asked instead.
 constexpr Nanos kLeaderWait = std::chrono::seconds(1);
 
-// A snooze ends this long before retention would delete its record.
+// The delay of a snooze or a nack ends this long before retention would delete its record.
 constexpr std::chrono::milliseconds kSnoozeMargin = std::chrono::minutes(1);
 constexpr Nanos kSnoozeReadWait = std::chrono::seconds(1);
 
 using ShorterDelays = std::map<Offset, std::chrono::milliseconds>;
 
-// Returns the records whose snooze must be shorter than `delay`. One that cannot be read, or is
+// Returns the records whose wait must be shorter than `delay`. One that cannot be read, or is
 // within the margin already, keeps its delay.
 Task<ShorterDelays> fit_to_retention(Env& env, const Topic& topic, const storage::Pin& pin,
                                      std::vector<delivery::Lease> leases,
@@ -224,7 +224,7 @@ Task<Result<void>> LocalBroker::settle_in(const metastore::TopicRow& row,
     leases.push_back({handles[i].offset, delivery::LeaseNonce(handles[i].nonce)});
   }
   ShorterDelays shorter;
-  if (how.mode == SettleMode::release && how.delay > Nanos(0) && row.topic.retention_ms > 0)
+  if (how.delay > Nanos(0) && row.topic.retention_ms > 0)
     shorter = co_await fit_to_retention(env_, row.topic, pin, leases, *how.delay);
   if (stored.is_ordered()) {
     const Result<void> ready = co_await stored.journal().ready(deadline);

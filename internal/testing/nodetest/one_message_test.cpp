@@ -349,6 +349,14 @@ TEST_F(OneMessage, SnoozeBeyondTheRetention_EndsAMinuteBeforeIt) {
   EXPECT_NEAR(find({newer->id}).value().second.wait_ms, 55 * 60'000, 5'000);
 }
 
+TEST_F(OneMessage, NackWithADelayBeyondTheRetention_EndsAMinuteBeforeIt) {
+  begin(1);
+  set(parent, &metastore::TopicPatch::retention_ms, 3'600'000);
+  const MessagePtr sent = accept(parent, 1);
+  ASSERT_TRUE(settle(parent, take(parent).at(0), {SettleMode::nack, 2h}));
+  EXPECT_NEAR(find({sent->id}).value().second.wait_ms, 59 * 60'000, 10'000);
+}
+
 TEST_F(OneMessage, PausedTopic_TakesMessagesAndAcksAndWakesItsPollsWhenResumed) {
   begin(3);
   accept(parent, 1);
