@@ -75,8 +75,8 @@ void write_retry_fields(json::Writer& w, const Topic& topic,
   std::string own = backoff_warning(topic);
   if (topic.ordering.ordered && topic.max_deliveries == 0 && topic.redelivery_backoff_ms == 0) {
     own =
-        "a message that always fails is delivered again at once and holds back its key until "
-        "retention ends: set max_deliveries with a dead_letter_topic, or redelivery_backoff_ms";
+        "a message that always fails is delivered again at once and holds back its key: set "
+        "max_deliveries with a dead_letter_topic, or redelivery_backoff_ms";
   }
   const bool frees_nothing = topic.keep_acked == kKeepAckedAsRetention && !topic.freed_after_ms();
   if (!own.empty() || frees_nothing || !warnings.empty()) {
