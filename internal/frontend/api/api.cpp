@@ -8,6 +8,7 @@
 #include "internal/frontend/api/request_check.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "pkg/base/text.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad::api {
@@ -131,11 +132,7 @@ std::string media_type(std::string_view header) {
   std::string_view type = header.substr(0, header.find(';'));
   while (!type.empty() && (type.front() == ' ' || type.front() == '\t')) type.remove_prefix(1);
   while (!type.empty() && (type.back() == ' ' || type.back() == '\t')) type.remove_suffix(1);
-  std::string out(type);
-  std::transform(out.begin(), out.end(), out.begin(), [](char c) {
-    return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  });
-  return out;
+  return lower_case(type);
 }
 
 Api::Api(Env& env, Broker& broker, operations::Admin& admin, security::Security& security,

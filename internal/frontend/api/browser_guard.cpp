@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "pkg/base/shorten.h"
+#include "pkg/base/url.h"
 #include "pkg/http/ascii.h"
 
 namespace narad::api {
@@ -26,9 +27,9 @@ std::string_view normal_form(std::string_view origin) {
 }
 
 bool has_host(std::string_view origin, std::string_view host) {
-  const std::size_t scheme_end = origin.find("://");
-  if (scheme_end == origin.npos) return false;  // "null": a sandboxed page or a local file
-  return equal_ignoring_case(without_suffix(origin.substr(scheme_end + 3), default_port(origin)),
+  const std::optional<Url> url = split_url(origin);
+  if (!url || !url->is_origin()) return false;  // "null": a sandboxed page or a local file
+  return equal_ignoring_case(without_suffix(url->host_and_port, default_port(origin)),
                              without_suffix(host, default_port(origin)));
 }
 

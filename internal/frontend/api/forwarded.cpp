@@ -35,7 +35,7 @@ std::string_view last_plain_entry(const http::Headers& headers, std::string_view
     return false;
   });
   const bool plain = std::ranges::all_of(last, [&](char c) {
-    const char lower = http::to_lower(c);
+    const char lower = to_lower(c);
     return (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') ||
            punctuation.find(c) != punctuation.npos;
   });

@@ -9,6 +9,7 @@
 #include "internal/frontend/sqs/names.h"
 #include "internal/frontend/sqs/policies.h"
 #include "pkg/base/text.h"
+#include "pkg/base/utf8.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/text.h"
 
@@ -174,11 +175,6 @@ bool is_redrive_policy_of(const Topic& topic, std::string_view text) {
   return policy && policy.value() == RedrivePolicy{topic.dead_letter_topic, topic.max_deliveries};
 }
 
-std::size_t characters_in(std::string_view utf8) {
-  return static_cast<std::size_t>(
-      std::ranges::count_if(utf8, [](char c) { return (c & 0xc0) != 0x80; }));
-}
-
 }  // namespace
 
 Result<Topic> blank_queue(std::string_view name, const TextMap& attributes) {
@@ -320,8 +316,8 @@ TextMap tags_of(const Topic& topic) {
 Result<std::vector<Annotation>> tag_annotations(const TextMap& tags, TextMap existing) {
   std::vector<Annotation> out;
   for (const auto& [key, value] : tags) {
-    if (key.empty() || characters_in(key) > kTagKeyCharactersMax ||
-        characters_in(value) > kTagValueCharactersMax || key.starts_with("aws:")) {
+    if (key.empty() || count_characters(key) > kTagKeyCharactersMax ||
+        count_characters(value) > kTagValueCharactersMax || key.starts_with("aws:")) {
       return invalid_parameter("Tags", key,
                                "A key has 1 to 128 characters and does not begin with aws:, and a "
                                "value has at most 256");

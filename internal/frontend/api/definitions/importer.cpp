@@ -12,6 +12,7 @@
 #include "internal/frontend/api/topics/topic_json.h"
 #include "internal/security/password.h"
 #include "pkg/base/shorten.h"
+#include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/text.h"
@@ -99,11 +100,6 @@ std::vector<const TopicDefinition*> targets_first(const metastore::State& state,
   return order;
 }
 
-std::string folded_name(std::string name) {
-  std::ranges::transform(name, name.begin(), http::to_lower);
-  return name;
-}
-
 // Returns, in lower case, the names that `topics` has in several spellings, and the cluster in no
 // other. Releases before 0.16.0 could create such topics, so their exports and backups have them.
 std::set<std::string> names_spelled_twice(const metastore::State& state,
@@ -112,11 +108,11 @@ std::set<std::string> names_spelled_twice(const metastore::State& state,
   std::set<std::string> folded, twice;
   for (const TopicDefinition& t : topics) {
     exact.insert(t.name);
-    if (!folded.insert(folded_name(t.name)).second) twice.insert(folded_name(t.name));
+    if (!folded.insert(lower_case(t.name)).second) twice.insert(lower_case(t.name));
   }
   if (twice.empty()) return twice;
   state.topics.for_each([&](const metastore::TopicRowPtr& row) {
-    if (!exact.contains(row->topic.name)) twice.erase(folded_name(row->topic.name));
+    if (!exact.contains(row->topic.name)) twice.erase(lower_case(row->topic.name));
   });
   return twice;
 }
@@ -301,7 +297,7 @@ Result<metastore::TopicSpec> Importer::spec_of(const TopicDefinition& wanted) co
   if (!spec.owner.empty()) {
     NARAD_TRY(validate_username(spec.owner));
   }
-  spec.check_letter_case = !spelled_twice_.contains(folded_name(wanted.name));
+  spec.check_letter_case = !spelled_twice_.contains(lower_case(wanted.name));
   return spec;
 }
 
