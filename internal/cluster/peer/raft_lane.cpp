@@ -3,6 +3,7 @@
 #include <deque>
 #include <map>
 
+#include "internal/cluster/peer/rpc.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/core/wire/raft_message.h"
 #include "pkg/async/task_group.h"
@@ -11,7 +12,14 @@
 namespace narad::peer {
 namespace {
 
-constexpr std::string_view kTarget = "/peer/v1/raft";
+// The handler waits for nothing, so the server watches no deadline.
+constexpr Procedure kRaftBatch{
+    .path = "/peer/v1/raft",
+    .lane = Lane::raft,
+    .other_lane = Lane::pulse,
+    .otherwise = Lane::raft,
+    .options = {.body_bytes_max = wire::kRaftBodyMax, .runs_to_its_end = true}};
+constexpr Procedure kSmallRaftBatch = kRaftBatch.on_other_lane();
 constexpr std::size_t kBytesPerSecond = 512 * 1024;
 // Larger bodies go over HTTP on the raft lane, which has its own connections.
 constexpr std::size_t kSmall = 64 * 1024;
@@ -84,11 +92,9 @@ Task<void> RaftLane::State::drain(std::shared_ptr<State> s, std::pair<std::strin
     bool taken = true;
     for (std::string& body : bodies) {
       const auto extra = std::chrono::milliseconds(1'000 * body.size() / kBytesPerSecond);
-      const Lane lane = body.size() <= kSmall ? Lane::pulse : Lane::raft;
-      Call call(http::Method::post, std::string(kTarget), std::move(body));
-      call.otherwise = Lane::raft;
-      auto answer =
-          co_await s->caller.call(key.first, lane, std::move(call), s->options.deadline + extra);
+      const Procedure& procedure = body.size() <= kSmall ? kSmallRaftBatch : kRaftBatch;
+      auto answer = co_await peer::send(s->caller, key.first, procedure, std::move(body),
+                                        s->options.deadline + extra);
       taken = taken && answer && answer.value().status / 100 == 2;
     }
     (taken ? s->stats.sent : s->stats.lost) += batch.size();
@@ -110,7 +116,7 @@ void RaftLane::send(const std::string& node, raft::Message message) {
   // The common case. A note can be lost without notice, in which case Raft retransmits.
   if (!queue.running && bytes <= kSmall / 2) {
     const auto bodies = wire::encode_raft_bodies({message});
-    if (s.caller.tell(node, Lane::pulse, kTarget, bodies.front())) {
+    if (s.caller.tell(node, kSmallRaftBatch.lane, kSmallRaftBatch.path, bodies.front())) {
       ++s.stats.sent;
       return;
     }
@@ -161,15 +167,9 @@ Task<http::Response> receive_batch(std::shared_ptr<const RaftLane::Deliver> deli
 
 void RaftLane::add_route(Server& server, Deliver deliver) {
   auto shared = std::make_shared<const Deliver>(std::move(deliver));
-  RouteOptions options;
-  options.body_bytes_max = wire::kRaftBodyMax;
-  options.runs_to_its_end = true;  // it waits for nothing: no deadline to watch
-  server.route(
-      cat("POST ", kTarget), {Lane::raft, Lane::pulse},
-      [shared](Sender who, http::Request request) {
-        return receive_batch(shared, std::move(who), std::move(request));
-      },
-      options);
+  server.route(kRaftBatch, [shared](Sender who, http::Request request) {
+    return receive_batch(shared, std::move(who), std::move(request));
+  });
 }
 
 }  // namespace narad::peer

@@ -33,6 +33,12 @@ struct Procedure {
   // The status with which serve() reports every error of the handler. 0: that of the error's code.
   int error_status = 0;
 
+  // Returns the same call with its two lanes exchanged. REQUIRES: other_lane is set.
+  constexpr Procedure on_other_lane() const {
+    Procedure other = *this;
+    std::swap(other.lane, *other.other_lane);
+    return other;
+  }
   // Returns the call, for a caller that adjusts it before it is sent.
   Call call(std::string body = {}) const;
   // The same for a path with parameters. `values` replace them in order, and `query` follows the

@@ -2,6 +2,7 @@
 // The calls that several directories make or serve. Every other call is described beside its
 // handler.
 #include "internal/cluster/peer/rpc.h"
+#include "internal/core/wire/move_messages.h"
 #include "pkg/http/message.h"
 
 namespace narad::peer {
@@ -12,8 +13,11 @@ inline constexpr Procedure kWho{.method = http::Method::get,
                                 .lane = Lane::control,
                                 .options = {.open_to_strangers = true}};
 
-// The response is a wire::MoveReports, which also has the node's release and general status.
-inline constexpr Procedure kNodeReport{
-    .method = http::Method::get, .path = "/peer/v1/moves", .lane = Lane::control};
+// The response has the moves that the node is receiving, its release and its general status. Every
+// release has this route, and a response without a release is from 0.1.0.
+inline constexpr Rpc<Empty, wire::MoveReports> kNodeReport{
+    {.method = http::Method::get, .path = "/peer/v1/moves", .lane = Lane::control},
+    kEmptyBody,
+    {wire::encode, wire::decode_move_reports, kJsonBody}};
 
 }  // namespace narad::peer
