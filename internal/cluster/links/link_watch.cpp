@@ -1,12 +1,17 @@
 #include "internal/cluster/links/link_watch.h"
 
 #include "internal/cluster/metastore/metastore.h"
-#include "pkg/base/text.h"
+#include "internal/cluster/peer/rpc.h"
 
 namespace narad::links {
 namespace {
 
-constexpr std::string_view kLinkPath = "/peer/v1/link";
+// The request and the response are each a wire::LinkReport.
+constexpr peer::Procedure kProbe{.path = "/peer/v1/link",
+                                 .lane = peer::Lane::probe,
+                                 .other_lane = peer::Lane::pulse,
+                                 .options = {.runs_to_its_end = true, .open_to_excluded = true}};
+constexpr peer::Procedure kTellExcluded = kProbe.on_other_lane();
 // A little more than an Ethernet frame holds, and than a jumbo frame does.
 constexpr std::size_t kProbeBytes = 1600;
 constexpr std::size_t kLargeProbeBytes = 9216;
@@ -32,8 +37,7 @@ LinkWatch::LinkWatch(Env& env, std::string self, Nanos failover_after,
   auto handler = [this](peer::Sender sender, http::Request request) {
     return answer(std::move(sender), std::move(request));
   };
-  server_.route(cat("POST ", kLinkPath), {peer::Lane::probe, peer::Lane::pulse}, handler,
-                {.runs_to_its_end = true, .open_to_excluded = true});
+  server_.route(kProbe, handler);
 }
 
 Task<void> LinkWatch::stop() {
@@ -149,11 +153,11 @@ void LinkWatch::judge(const std::string& node) {
 }
 
 Task<void> LinkWatch::probe(std::string node, Route route, std::size_t bytes) {
-  peer::Call call(http::Method::post, std::string(kLinkPath), padded_report(bytes));
+  peer::Call call = kProbe.call(padded_report(bytes));
   call.route = route;
   const Nanos sent_at = env_.clock.mono();
   const auto response =
-      co_await peers_.call(node, peer::Lane::probe, std::move(call), kProbeDeadline * patience_);
+      co_await peers_.call(node, kProbe.lane, std::move(call), kProbeDeadline * patience_);
   probing_.erase({node, route});
   Link* const link = table_.link(node);
   if (link == nullptr) co_return;
@@ -167,9 +171,9 @@ Task<void> LinkWatch::probe(std::string node, Route route, std::size_t bytes) {
 }
 
 Task<void> LinkWatch::tell_excluded(std::string node) {
-  peer::Call call(http::Method::post, std::string(kLinkPath), padded_report(0));
+  peer::Call call = kTellExcluded.call(padded_report(0));
   call.reaches_excluded = true;
-  (void)co_await peers_.call(node, peer::Lane::pulse, std::move(call), kProbeDeadline * patience_);
+  (void)co_await peers_.call(node, kTellExcluded.lane, std::move(call), kProbeDeadline * patience_);
   telling_.erase(node);
 }
 

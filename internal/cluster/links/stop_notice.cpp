@@ -1,21 +1,20 @@
 #include "internal/cluster/links/stop_notice.h"
 
+#include "internal/cluster/peer/rpc.h"
 #include "pkg/async/concurrent_tasks.h"
-#include "pkg/base/text.h"
 
 namespace narad::links {
 namespace {
 
-constexpr std::string_view kStoppingPath = "/peer/v1/stopping";
+constexpr peer::Procedure kStopping{.path = "/peer/v1/stopping", .lane = peer::Lane::control};
 
 }  // namespace
 
 StopNotice::StopNotice(Env& env, LinkWatch& links, peer::Caller& peers, peer::Server& server)
     : env_(env), links_(links), peers_(peers), copies_ended_(env) {
-  server.route(cat("POST ", kStoppingPath), peer::Lane::control,
-               [this](peer::Sender sender, const http::Request&) {
-                 return respond(std::move(sender.node_id));
-               });
+  server.route(kStopping, [this](peer::Sender sender, const http::Request&) {
+    return respond(std::move(sender.node_id));
+  });
 }
 
 Task<void> StopNotice::send(Nanos patience) {
@@ -23,8 +22,7 @@ Task<void> StopNotice::send(Nanos patience) {
   copies_ended_.notify_all();
   ConcurrentTasks calls(env_);
   for (const std::string& node : links_.reachable()) {
-    calls.add(peers_.call(node, peer::Lane::control,
-                          peer::Call(http::Method::post, std::string(kStoppingPath)), patience));
+    calls.add(peer::send(peers_, node, kStopping, {}, patience));
   }
   co_await calls.run();
 }
