@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "internal/cluster/peer/shared_calls.h"
 #include "internal/core/wire/member_messages.h"
 #include "pkg/async/concurrent_tasks.h"
 
@@ -40,8 +41,8 @@ Task<void> AddressCheck::run(std::string own_addr, Nanos deadline) {
 
 Task<bool> AddressCheck::check(std::string node, Endpoint at, std::string own_addr,
                                Nanos deadline) {
-  const peer::Call ask(http::Method::get, "/peer/v1/who");
-  const auto answer = co_await caller_.call_address(at, peer::Lane::control, ask, deadline);
+  const peer::Call ask = peer::kWho.call();
+  const auto answer = co_await caller_.call_address(at, peer::kWho.lane, ask, deadline);
   if (!answer || answer.value().who.node_id != node) {
     silent_.insert(node);
     co_return false;
@@ -57,7 +58,7 @@ Task<bool> AddressCheck::check(std::string node, Endpoint at, std::string own_ad
     if (stored_addr_ == own_addr && !who.value().leader.empty()) co_return false;
     if (const auto former = parse_endpoint(listed->cluster_addr)) {
       const auto twin =
-          co_await caller_.call_address(former.value(), peer::Lane::control, ask, deadline);
+          co_await caller_.call_address(former.value(), peer::kWho.lane, ask, deadline);
       if (!twin && twin.error().has(peer::kSameNodeId) && !std::exchange(is_copy_, true)) {
         // Operator: A process with this node's id answers at its former address. That is normal in
         // a [rehearsal](operate/stopped-backup.md#rehearse-a-restore). If the node was to move,

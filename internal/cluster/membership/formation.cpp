@@ -1,9 +1,11 @@
 #include "internal/cluster/membership/formation.h"
 
 #include "internal/cluster/membership/addresses.h"
+#include "internal/cluster/membership/member_calls.h"
 #include "internal/cluster/membership/membership_service.h"
 #include "internal/cluster/metastore/rules/features.h"
 #include "internal/cluster/peer/server.h"
+#include "internal/cluster/peer/shared_calls.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {
@@ -53,11 +55,7 @@ Task<http::Response> serve_who(const Formation* self) {
 }  // namespace
 
 void Formation::add_routes(peer::Server& server) {
-  peer::RouteOptions open;
-  open.open_to_strangers = true;
-  server.route(
-      kWhoRoute, peer::Lane::control,
-      [this](peer::Sender, http::Request) { return serve_who(this); }, open);
+  server.route(peer::kWho, [this](peer::Sender, http::Request) { return serve_who(this); });
 }
 
 void Formation::set_phase(Phase phase, std::string detail) {
@@ -84,9 +82,9 @@ Task<void> Formation::probe(std::size_t index, std::shared_ptr<Probe> round) {
     report.kind = PeerReport::Kind::unreachable;
     report.why = "its address is not in cluster.peers";
   } else {
-    peer::Call call(http::Method::get, "/peer/v1/who");
-    auto answer = co_await caller_.call_address(address->second, peer::Lane::control,
-                                                std::move(call), options_.probe_deadline);
+    peer::Call call = peer::kWho.call();
+    auto answer = co_await caller_.call_address(address->second, peer::kWho.lane, std::move(call),
+                                                options_.probe_deadline);
     report.kind = PeerReport::Kind::refused;
     if (!answer) {
       if (answer.error().code() != Errc::forbidden) report.kind = PeerReport::Kind::unreachable;
@@ -162,9 +160,9 @@ Task<bool> Formation::try_join(Join decision) {
     const std::string& peer = via[(first + i) % via.size()];
     const auto address = addresses_.find(peer);
     if (address == addresses_.end()) continue;
-    peer::Call call(http::Method::post, "/peer/v1/join", wire::encode(request));
-    auto answer = co_await caller_.call_address(address->second, peer::Lane::control,
-                                                std::move(call), options_.join_deadline);
+    peer::Call call = rpc::kJoin.call(wire::encode(request));
+    auto answer = co_await caller_.call_address(address->second, rpc::kJoin.lane, std::move(call),
+                                                options_.join_deadline);
     if (!answer) {
       last = cat(peer, ": ", answer.error().text());
       continue;

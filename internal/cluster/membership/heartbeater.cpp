@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "internal/cluster/membership/member_calls.h"
+#include "internal/cluster/peer/rpc.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
@@ -148,9 +150,8 @@ Task<HeartbeatOutcome> Heartbeater::ask_own(MembershipService& service,
 }
 
 Task<HeartbeatOutcome> Heartbeater::ask(std::string leader, wire::HeartbeatRequest request) {
-  peer::Call call(http::Method::post, "/peer/v1/heartbeat", wire::encode(request));
-  auto response =
-      co_await caller_.call(leader, peer::Lane::control, std::move(call), options_.deadline);
+  auto response = co_await peer::send(caller_, leader, rpc::kHeartbeat, wire::encode(request),
+                                      options_.deadline);
   MemberRefusal none;
   if (!response) {
     none.error = cat(leader, " did not respond: ", response.error().text());

@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "internal/cluster/membership/member_calls.h"
 #include "internal/cluster/membership/reasons.h"
 #include "internal/cluster/metastore/rules/features.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/core/model/feature_level.h"
 #include "pkg/base/quoting.h"
@@ -84,28 +86,15 @@ MembershipService::MembershipService(Env& env, Consensus& consensus, Leadership&
           options.round_deadline) {}
 
 void MembershipService::add_routes(peer::Server& server) {
-  peer::RouteOptions open;
-  open.body_bytes_max = wire::kMemberMessageBytesMax;
-  open.open_to_strangers = true;
-  server.route(
-      kHeartbeatRoute, peer::Lane::control,
-      [this](peer::Sender sender, http::Request r) {
-        return serve_heartbeat(this, std::move(sender), std::move(r));
-      },
-      open);
-  open.runs_to_its_end = true;
-  server.route(
-      kJoinRoute, peer::Lane::control,
-      [this](peer::Sender sender, http::Request r) {
-        return serve_join(this, std::move(sender), std::move(r));
-      },
-      open);
-  peer::RouteOptions members = open;
-  members.open_to_strangers = false;
-  server.route(
-      kJoinForwardedRoute, peer::Lane::control,
-      [this](peer::Sender, http::Request r) { return serve_forwarded(this, std::move(r)); },
-      members);
+  server.route(rpc::kHeartbeat, [this](peer::Sender sender, http::Request r) {
+    return serve_heartbeat(this, std::move(sender), std::move(r));
+  });
+  server.route(rpc::kJoin, [this](peer::Sender sender, http::Request r) {
+    return serve_join(this, std::move(sender), std::move(r));
+  });
+  server.route(rpc::kJoinForwarded, [this](peer::Sender, http::Request r) {
+    return serve_forwarded(this, std::move(r));
+  });
 }
 
 // Returns a refusal unless this node is the leader.
@@ -295,9 +284,8 @@ Task<JoinOutcome> MembershipService::join_anywhere(wire::JoinRequest request) {
     co_return co_await join(std::move(request));
   }
   if (auto removed = refuse_removed(request.member.id)) co_return *removed;
-  peer::Call call(http::Method::post, "/peer/v1/join/forwarded", wire::encode(request));
-  auto response = co_await caller_.call(raft.leader, peer::Lane::control, std::move(call),
-                                        options_.forward_deadline);
+  auto response = co_await peer::send(caller_, raft.leader, rpc::kJoinForwarded,
+                                      wire::encode(request), options_.forward_deadline);
   if (!response) {
     co_return refusal(Refused::unavailable, cat("leader ", raft.leader, " did not respond to ",
                                                 node_, ": ", response.error().text()));

@@ -24,11 +24,6 @@ class Server;
 
 namespace narad::cluster {
 
-inline constexpr std::string_view kJoinRoute = "POST /peer/v1/join";
-inline constexpr std::string_view kJoinForwardedRoute = "POST /peer/v1/join/forwarded";
-inline constexpr std::string_view kHeartbeatRoute = "POST /peer/v1/heartbeat";
-inline constexpr std::string_view kWhoRoute = "GET /peer/v1/who";
-
 using JoinOutcome = std::variant<wire::JoinAnswer, wire::MemberRefusal>;
 using HeartbeatOutcome = std::variant<wire::HeartbeatAnswer, wire::MemberRefusal>;
 

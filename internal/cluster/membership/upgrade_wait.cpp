@@ -3,34 +3,26 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/features.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/cluster/peer/server.h"
+#include "internal/cluster/peer/shared_calls.h"
 #include "internal/core/wire/move_messages.h"
 #include "pkg/base/text.h"
 
 namespace narad::cluster {
 namespace {
 
-// Every release has this route, and a response without a release is from 0.1.0.
-constexpr std::string_view kReleasePath = "/peer/v1/moves";
 constexpr Nanos kUpgradeRound = std::chrono::milliseconds(500);
 constexpr Nanos kReleaseDeadline = std::chrono::seconds(2);
 
 Task<Result<ReleaseReport>> ask_for_release(peer::Caller& caller, std::string node,
                                             Nanos deadline) {
-  peer::Call call(http::Method::get, std::string(kReleasePath));
-  NARAD_CO_TRY(
-      const http::Response response,
-      co_await caller.call(std::move(node), peer::Lane::control, std::move(call), deadline));
+  NARAD_CO_TRY(const http::Response response,
+               co_await peer::send(caller, std::move(node), peer::kNodeReport, {}, deadline));
   if (response.status != 200)
     co_return Error(Errc::unavailable, wire::decode_refusal(response.status, response.body).error);
-  NARAD_CO_TRY(const wire::MoveReports report, wire::decode_move_reports(response.body));
+  NARAD_CO_TRY(const wire::MoveReports report, peer::kNodeReport.response.decode(response.body));
   co_return ReleaseReport{report.release, report.host && !report.lacks_metadata};
-}
-
-Task<http::Response> report_release(NodeRelease release) {
-  wire::MoveReports report;
-  report.release = std::move(release);
-  co_return http::json_response(200, wire::encode(report));
 }
 
 }  // namespace
@@ -49,9 +41,11 @@ UpgradeWait::UpgradeWait(Env& env, Membership& membership, Consensus& consensus,
 
 void UpgradeWait::add_routes(peer::Server& server) {
   membership_.add_identity_route(server);
-  server.route(
-      cat("GET ", kReleasePath), peer::Lane::control,
-      [this](const peer::Sender&, const http::Request&) { return report_release(self_.release); });
+  peer::serve(server, peer::kNodeReport, [this](peer::Empty) {
+    wire::MoveReports report;
+    report.release = self_.release;
+    return report;
+  });
 }
 
 Task<Result<>> UpgradeWait::run() {
