@@ -5,15 +5,19 @@
 #include <set>
 #include <utility>
 
-#include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/refusal.h"
+#include "internal/cluster/peer/rpc.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
 namespace narad::backlog {
 namespace {
 
-constexpr Nanos kDeadline = std::chrono::milliseconds(1500);
+constexpr peer::Rpc<wire::BacklogQuery, wire::BacklogReport> kBacklog{
+    {.path = "/peer/v1/backlog",
+     .lane = peer::Lane::control,
+     .deadline = std::chrono::milliseconds(1500)},
+    {wire::encode, wire::decode_backlog_query},
+    {wire::encode, wire::decode_backlog_report, peer::kJsonBody}};
 
 using Reports = std::map<std::string, Result<wire::BacklogReport>>;  // by node id
 
@@ -179,7 +183,7 @@ Task<messages::BacklogSummary> BacklogQueries::summarize(
   std::set<std::string> asked = owners;
   metastore_.view()->members.for_each([&](const auto& member) { asked.insert(member->id); });
   auto asking =
-      all_.ask({asked.begin(), asked.end()}, kDeadline,
+      all_.ask({asked.begin(), asked.end()}, kBacklog.deadline,
                [this, query](std::string node, Nanos) { return call(std::move(node), query); });
   const Reports reports = co_await std::move(asking);
   for (const std::string& node : owners) {
@@ -212,25 +216,13 @@ Task<Result<wire::BacklogReport>> BacklogQueries::call(std::string node, wire::B
   if (peers_ == nullptr || member == nullptr || member->status != metastore::MemberStatus::alive) {
     co_return Error(Errc::unavailable, "the node is dead");
   }
-  peer::Call request(http::Method::post, "/peer/v1/backlog", wire::encode(query));
-  NARAD_CO_TRY(
-      const http::Response response,
-      co_await peers_->call(std::move(node), peer::Lane::control, std::move(request), kDeadline));
-  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
-  co_return wire::decode_backlog_report(response.body);
+  co_return co_await peer::ask(*peers_, std::move(node), kBacklog, std::move(query));
 }
 
 // ---- responding --------------------------------------------------------------------------------
 
 void BacklogQueries::add_route(peer::Server& server) {
-  server.route("POST /peer/v1/backlog", peer::Lane::control,
-               [this](peer::Sender, http::Request r) { return serve(std::move(r)); });
-}
-
-Task<http::Response> BacklogQueries::serve(http::Request request) const {
-  const auto query = wire::decode_backlog_query(request.body);
-  if (!query) co_return http::json_response(400, wire::encode_error(query.error()));
-  co_return http::json_response(200, wire::encode(report(query.value())));
+  peer::serve(server, kBacklog, std::bind_front(&BacklogQueries::report, this));
 }
 
 wire::BacklogReport BacklogQueries::report(const wire::BacklogQuery& query) const {

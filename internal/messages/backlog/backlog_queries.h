@@ -36,7 +36,6 @@ class BacklogQueries final : public messages::Backlogs {
 
  private:
   wire::BacklogReport report(const wire::BacklogQuery& query) const;
-  Task<http::Response> serve(http::Request request) const;
   Task<Result<wire::BacklogReport>> call(std::string node, wire::BacklogQuery query);
 
   Env& env_;

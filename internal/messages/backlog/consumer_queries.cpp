@@ -4,8 +4,7 @@
 #include <set>
 #include <tuple>
 
-#include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/refusal.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/messages/backlog/backlog_tracker.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
@@ -13,7 +12,10 @@
 namespace narad::backlog {
 namespace {
 
-constexpr Nanos kConsumersDeadline = std::chrono::milliseconds(1500);
+// The request is a topic's id in hexadecimal, and the response is a wire::ConsumerReport.
+constexpr peer::Procedure kConsumers{.path = "/peer/v1/consumers",
+                                     .lane = peer::Lane::control,
+                                     .deadline = std::chrono::milliseconds(1500)};
 
 auto identity_of(const SeenConsumer& c) { return std::tie(c.user, c.client, c.address); }
 
@@ -92,17 +94,13 @@ Task<Result<wire::ConsumerReport>> ConsumerQueries::ask(std::string node, Incarn
   const metastore::Member* member = view->members.find(node);
   if (peers_ == nullptr || member == nullptr || member->status != metastore::MemberStatus::alive)
     co_return Error(Errc::unavailable, "the node is dead");
-  peer::Call request(http::Method::post, "/peer/v1/consumers", to_hex16(topic.value()));
-  NARAD_CO_TRY(const http::Response response,
-               co_await peers_->call(std::move(node), peer::Lane::control, std::move(request),
-                                     kConsumersDeadline));
-  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
-  co_return wire::decode_consumer_report(response.body);
+  auto sent = peer::send(*peers_, std::move(node), kConsumers, to_hex16(topic.value()));
+  NARAD_CO_TRY(const std::string body, peer::body_of(co_await std::move(sent)));
+  co_return wire::decode_consumer_report(body);
 }
 
 void ConsumerQueries::add_route(peer::Server& server) {
-  server.route("POST /peer/v1/consumers", peer::Lane::control,
-               [this](peer::Sender, http::Request r) { return serve(std::move(r)); });
+  server.route(kConsumers, [this](peer::Sender, http::Request r) { return serve(std::move(r)); });
 }
 
 Task<http::Response> ConsumerQueries::serve(http::Request request) const {
