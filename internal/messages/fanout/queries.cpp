@@ -1,15 +1,28 @@
 #include "internal/messages/fanout/queries.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <utility>
 
-#include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/refusal.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
 
 namespace narad::fanout {
+namespace {
+
+using FanoutRpc = peer::Rpc<wire::FanoutQuery, wire::FanoutReport>;
+
+constexpr FanoutRpc query_at(std::string_view path, Nanos deadline) {
+  return {{.path = path, .lane = peer::Lane::control, .deadline = deadline, .error_status = 503},
+          {wire::encode, wire::decode_fanout_query},
+          {wire::encode, wire::decode_fanout_report, peer::kJsonBody}};
+}
+constexpr FanoutRpc kLagQuery = query_at("/peer/v1/fanout/lag", std::chrono::milliseconds(1500));
+// An owner may have to recover a log before it can report its range.
+constexpr FanoutRpc kRangesQuery = query_at("/peer/v1/fanout/ranges", std::chrono::seconds(5));
+
+}  // namespace
 
 Queries::Queries(Env& env, std::string node_id, metastore::Proposer& metastore,
                  storage::Partitions& partitions, Engine& engine, peer::Caller* peers)
@@ -21,14 +34,7 @@ Queries::Queries(Env& env, std::string node_id, metastore::Proposer& metastore,
       peers_(peers),
       all_(env) {}
 
-std::string_view Queries::path_of(Kind kind) {
-  return kind == Kind::lag ? "/peer/v1/fanout/lag" : "/peer/v1/fanout/ranges";
-}
-
-// An owner may have to recover a log before it can report its range.
-Nanos Queries::deadline_of(Kind kind) {
-  return std::chrono::milliseconds(kind == Kind::lag ? 1500 : 5000);
-}
+const FanoutRpc& Queries::rpc_of(Kind kind) { return kind == Kind::lag ? kLagQuery : kRangesQuery; }
 
 // ---- asking ------------------------------------------------------------------------------------
 
@@ -89,7 +95,7 @@ Task<Queries::Reports> Queries::ask_owners(Kind kind, metastore::TopicRowPtr top
     if (row.used) owners.insert(row.owner_node);
   }
   wire::FanoutQuery query{topic->topic.name, topic->topic.incarnation, metastore_.view()->applied};
-  return all_.ask({owners.begin(), owners.end()}, deadline_of(kind),
+  return all_.ask({owners.begin(), owners.end()}, rpc_of(kind).deadline,
                   [this, kind, query](std::string node, Nanos) {
                     return node == node_id_ ? answer(kind, query)
                                             : call(std::move(node), kind, query);
@@ -103,29 +109,15 @@ Task<Result<wire::FanoutReport>> Queries::call(std::string node, Kind kind,
   if (peers_ == nullptr || member == nullptr || member->status != metastore::MemberStatus::alive) {
     co_return Error(Errc::unavailable, "the node is dead");
   }
-  peer::Call request(http::Method::post, std::string(path_of(kind)), wire::encode(query));
-  NARAD_CO_TRY(const http::Response response,
-               co_await peers_->call(std::move(node), peer::Lane::control, std::move(request),
-                                     deadline_of(kind)));
-  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
-  co_return wire::decode_fanout_report(response.body);
+  co_return co_await peer::ask(*peers_, std::move(node), rpc_of(kind), std::move(query));
 }
 
 // ---- answering ---------------------------------------------------------------------------------
 
 void Queries::add_routes(peer::Server& server) {
   for (const Kind kind : {Kind::ranges, Kind::lag}) {
-    server.route(cat("POST ", path_of(kind)), peer::Lane::control,
-                 [this, kind](peer::Sender, http::Request r) { return serve(kind, std::move(r)); });
+    peer::serve(server, rpc_of(kind), std::bind_front(&Queries::answer, this, kind));
   }
-}
-
-Task<http::Response> Queries::serve(Kind kind, http::Request request) {
-  auto query = wire::decode_fanout_query(request.body);
-  if (!query) co_return http::json_response(400, wire::encode_error(query.error()));
-  const auto report = co_await answer(kind, std::move(query.value()));
-  if (!report) co_return http::json_response(503, wire::encode_error(report.error()));
-  co_return http::json_response(200, wire::encode(report.value()));
 }
 
 Task<Result<wire::FanoutReport>> Queries::answer(Kind kind, wire::FanoutQuery query) {
@@ -136,7 +128,7 @@ Task<Result<wire::FanoutReport>> Queries::answer(Kind kind, wire::FanoutQuery qu
   }
   // A cursor of an earlier attachment must not copy the records past the watermark that is reported
   // here: the new attachment may delay them.
-  const Deadline end = Deadline::after(env_, deadline_of(kind));
+  const Deadline end = Deadline::after(env_, rpc_of(kind).deadline);
   const auto has_applied = [&] { return metastore_.view()->applied >= query.applied; };
   if (!co_await metastore_.changed().wait_until(end, has_applied))
     co_return Error(Errc::unavailable, "its metadata is behind");

@@ -9,6 +9,7 @@
 
 #include "internal/cluster/peer/ask_all.h"
 #include "internal/cluster/peer/peers.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/core/model/queues/child_lag.h"
 #include "internal/messages/fanout/engine.h"
@@ -41,9 +42,7 @@ class Queries {
   Task<Reports> ask_owners(Kind kind, metastore::TopicRowPtr topic);
   Task<Result<wire::FanoutReport>> call(std::string node, Kind kind, wire::FanoutQuery query);
   Task<Result<wire::FanoutReport>> answer(Kind kind, wire::FanoutQuery query);
-  Task<http::Response> serve(Kind kind, http::Request request);
-  static std::string_view path_of(Kind kind);
-  static Nanos deadline_of(Kind kind);
+  static const peer::Rpc<wire::FanoutQuery, wire::FanoutReport>& rpc_of(Kind kind);
 
   Env& env_;
   const std::string node_id_;
