@@ -5,9 +5,10 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/disk_rules.h"
-#include "internal/cluster/peer/server.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/core/model/topics/holders.h"
 #include "internal/core/model/topics/replica_moves.h"
+#include "internal/placement/moves/host/move_calls.h"
 #include "internal/placement/moves/host/remote_source.h"
 #include "internal/storage/datadir/disk_contents.h"
 #include "internal/storage/partitions/own_disks.h"
@@ -157,13 +158,7 @@ Disks::Disks(Env& env, datadir::DataDir& data, metastore::Proposer& metastore,
       }) {}
 
 void Disks::add_route(peer::Server& server) {
-  server.route("GET /peer/v1/disks", peer::Lane::control,
-               [this](const peer::Sender&, const http::Request&) { return serve(); });
-}
-
-Task<http::Response> Disks::serve() {
-  const wire::DiskReports report = co_await own_report();
-  co_return http::json_response(200, wire::encode(report));
+  peer::serve(server, moves::host::rpc::kDisks, [this](peer::Empty) { return own_report(); });
 }
 
 Task<void> Disks::run() {

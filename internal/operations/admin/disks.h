@@ -54,7 +54,6 @@ class Disks final : public operations::Disks {
   Task<wire::DiskReports> survey();
   Task<std::vector<datadir::Disk>> take_back_in_turn();
   Task<Result<>> update_expected(std::vector<std::string> ids);
-  Task<http::Response> serve();
   bool has_unfinished_drain() const;
 
   Env& env_;

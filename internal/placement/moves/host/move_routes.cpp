@@ -4,9 +4,10 @@
 #include <memory>
 #include <utility>
 
+#include "internal/cluster/peer/rpc.h"
+#include "internal/cluster/peer/shared_calls.h"
 #include "internal/core/model/operations/move_fields.h"
-#include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/status.h"
+#include "internal/placement/moves/host/move_calls.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
 
@@ -15,15 +16,10 @@ namespace {
 
 using HandlersPtr = std::shared_ptr<const MoveHandlers>;
 
-http::Response answer(std::string body, std::string_view type = "application/json") {
-  http::Response response;
-  response.body = std::move(body);
-  response.content_type = type;
-  return response;
+http::Response answer(std::string body) {
+  return peer::success_response(std::move(body), peer::kJsonBody);
 }
-http::Response refuse(const Error& error) {
-  return http::json_response(wire::status_of(error.code()), wire::encode_error(error));
-}
+http::Response refuse(const Error& error) { return peer::refusal_response(error); }
 
 // A whole number in the path or in the query, at most `max`.
 Result<std::uint64_t> number(std::string_view name, std::string_view text, std::uint64_t max) {
@@ -122,7 +118,7 @@ Task<http::Response> segment(HandlersPtr handlers, http::Request request) {
   auto bytes =
       co_await handlers->source->chunk({}, std::move(move.value()), r.base, r.from, r.length);
   if (!bytes) co_return refuse(bytes.error());
-  co_return answer(std::move(bytes.value()), "application/octet-stream");
+  co_return peer::success_response(std::move(bytes.value()));
 }
 
 Task<http::Response> digests(HandlersPtr handlers, http::Request request) {
@@ -170,30 +166,6 @@ Task<http::Response> sweep_status(HandlersPtr handlers, http::Request request) {
   co_return answer(wire::encode(found.value()));
 }
 
-Task<http::Response> reports(HandlersPtr handlers, http::Request) {
-  co_return answer(wire::encode(handlers->reports()));
-}
-
-Task<http::Response> quarantine(HandlersPtr handlers, http::Request) {
-  auto found = co_await handlers->quarantine();
-  if (!found) co_return refuse(found.error());
-  co_return answer(wire::encode(found.value()));
-}
-
-Task<http::Response> work_on_copy(HandlersPtr handlers, http::Request request) {
-  auto call = wire::decode_copy_request(request.body);
-  if (!call) co_return refuse(call.error());
-  auto report = co_await handlers->work_on_copy(std::move(call.value()));
-  if (!report) co_return refuse(report.error());
-  co_return answer(wire::encode(report.value()));
-}
-
-Task<http::Response> copies(HandlersPtr handlers, http::Request) {
-  auto found = co_await handlers->copies();
-  if (!found) co_return refuse(found.error());
-  co_return answer(wire::encode(found.value()));
-}
-
 Task<http::Response> heartbeat_age(HandlersPtr handlers, http::Request request) {
   std::string node(request.match.param("id"));
   auto silent = co_await handlers->heartbeat_age(std::move(node));
@@ -204,32 +176,30 @@ Task<http::Response> heartbeat_age(HandlersPtr handlers, http::Request request) 
 }  // namespace
 
 void add_move_routes(peer::Server& server, MoveHandlers handlers) {
-  using peer::Lane;
   const HandlersPtr shared = std::make_shared<const MoveHandlers>(std::move(handlers));
   using Answer = Task<http::Response> (*)(HandlersPtr, http::Request);
-  const auto add = [&](std::string_view pattern, Lane lane, Answer handler,
-                       peer::RouteOptions options = {}) {
-    server.route(
-        pattern, lane,
-        [shared, handler](peer::Sender, http::Request r) { return handler(shared, std::move(r)); },
-        options);
+  const auto add = [&](const peer::Procedure& procedure, Answer handler) {
+    server.route(procedure, [shared, handler](peer::Sender, http::Request r) {
+      return handler(shared, std::move(r));
+    });
   };
-  add("GET /peer/v1/partitions/{topic}/{partition}/listing", Lane::data, listing);
-  add("GET /peer/v1/partitions/{topic}/{partition}/segments/{base}", Lane::bulk, segment);
-  add("GET /peer/v1/partitions/{topic}/{partition}/segments/{base}/digests", Lane::data, digests);
-  peer::RouteOptions steady;
-  // An armed freeze must not be left half-way: it ends by its time, or by an entry of the log.
-  steady.runs_to_its_end = true;
-  add("POST /peer/v1/partitions/{topic}/{partition}/freeze", Lane::control, freeze, steady);
+  add(rpc::kListing, listing);
+  add(rpc::kSegment, segment);
+  add(rpc::kDigests, digests);
+  add(rpc::kFreeze, freeze);
   if (shared->status != nullptr) {
-    add("GET /peer/v1/partitions/{topic}/{partition}/status", Lane::data, source_status);
-    add("GET /peer/v1/partitions/{topic}/{partition}/sweep", Lane::data, sweep_status);
+    add(rpc::kSourceStatus, source_status);
+    add(rpc::kSweepStatus, sweep_status);
   }
-  add("GET /peer/v1/moves", Lane::control, reports);
-  add("GET /peer/v1/quarantine", Lane::control, quarantine);
-  add("GET /peer/v1/copies", Lane::control, copies);
-  if (shared->work_on_copy) add("POST /peer/v1/quarantine/copy", Lane::data, work_on_copy);
-  add("GET /peer/v1/members/{id}/silence", Lane::control, heartbeat_age);
+  add(rpc::kHeartbeatAge, heartbeat_age);
+  peer::serve(server, peer::kNodeReport, [shared](peer::Empty) { return shared->reports(); });
+  peer::serve(server, rpc::kQuarantine, [shared](peer::Empty) { return shared->quarantine(); });
+  peer::serve(server, rpc::kCopies, [shared](peer::Empty) { return shared->copies(); });
+  if (shared->work_on_copy) {
+    peer::serve(server, rpc::kWorkOnCopy, [shared](wire::CopyRequest request) {
+      return shared->work_on_copy(std::move(request));
+    });
+  }
 }
 
 }  // namespace narad::moves::host

@@ -1,8 +1,10 @@
 #include "internal/placement/moves/host/promote_calls.h"
 
+#include <functional>
 #include <utility>
 
 #include "internal/cluster/metastore/move_requests.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/placement/moves/destination/promotion_rules.h"
 #include "pkg/base/text.h"
@@ -10,25 +12,21 @@
 namespace narad::moves::host {
 namespace {
 
-constexpr std::string_view kPath = "/peer/v1/moves/promote";
-// The destination also makes a barrier and queries the leader, for up to 5 s each.
-constexpr Nanos kCallDeadline = kPromoteDeadline + std::chrono::seconds(12);
-
-// Runner::promote() fails only before it changes anything, so every error is sent as 409. A 5xx
-// status then always means that the outcome is unknown.
-Task<http::Response> serve(Runner* runner, http::Request request) {
-  auto decoded = wire::decode_promote_request(request.body);
-  if (!decoded) co_return http::json_response(400, wire::encode_error(decoded.error()));
-  const auto promotion = co_await runner->promote(std::move(decoded.value()));
-  if (!promotion) co_return http::json_response(409, wire::encode_error(promotion.error()));
-  co_return http::json_response(200, wire::encode(promotion.value()));
-}
+// The deadline allows for the destination's barrier and its query of the leader, which take up to
+// 5 s each. Runner::promote() fails only before it changes anything, so every error is sent as 409.
+// A 5xx status then always means that the outcome is unknown.
+constexpr peer::Rpc<wire::PromoteRequest, wire::Promotion> kPromote{
+    {.path = "/peer/v1/moves/promote",
+     .lane = peer::Lane::control,
+     .deadline = kPromoteDeadline + std::chrono::seconds(12),
+     .error_status = 409},
+    {wire::encode, wire::decode_promote_request},
+    {wire::encode, wire::decode_promotion, peer::kJsonBody}};
 
 }  // namespace
 
 void add_promote_route(peer::Server& server, Runner& runner) {
-  server.route(cat("POST ", kPath), peer::Lane::control,
-               [&runner](peer::Sender, http::Request r) { return serve(&runner, std::move(r)); });
+  peer::serve(server, kPromote, std::bind_front(&Runner::promote, &runner));
 }
 
 Task<Result<wire::Promotion>> ask_to_promote(peer::Caller& caller, std::string node,
@@ -41,8 +39,7 @@ Task<Result<wire::Promotion>> ask_to_promote(peer::Caller& caller, std::string n
                  cat("the destination ", node, " may or may not promote its copy: ", why,
                      "; see narad cluster moves"));
   };
-  peer::Call call(http::Method::post, std::string(kPath), wire::encode(request));
-  const auto sent = co_await caller.call(node, peer::Lane::control, std::move(call), kCallDeadline);
+  const auto sent = co_await peer::send(caller, node, kPromote, kPromote.request.encode(request));
   if (!sent) co_return failed(sent.error().code() == Errc::unknown_outcome, sent.error().text());
   const http::Response& response = sent.value();
   if (response.status != 200) {
@@ -50,7 +47,7 @@ Task<Result<wire::Promotion>> ask_to_promote(peer::Caller& caller, std::string n
     if (said.code() == Errc::not_found) co_return said;
     co_return failed(response.status >= 500, said.text());
   }
-  auto promotion = wire::decode_promotion(response.body);
+  auto promotion = kPromote.response.decode(response.body);
   if (!promotion) co_return failed(true, promotion.error().text());
   co_return promotion;
 }
