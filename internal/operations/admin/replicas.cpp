@@ -3,6 +3,7 @@
 #include <utility>
 #include <vector>
 
+#include "internal/cluster/peer/rpc.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/replication/replicas/replica_service.h"
 #include "internal/replication/scrub/verifier.h"
@@ -14,7 +15,10 @@ namespace narad::admin {
 namespace {
 
 constexpr Nanos kReplicaSurveyDeadline = std::chrono::seconds(2);
-constexpr std::string_view kWaitingPath = "/peer/v1/replica/waiting/";
+constexpr peer::Procedure kWhyWaiting{.method = http::Method::get,
+                                      .path = "/peer/v1/replica/waiting/{topic}/{partition}",
+                                      .lane = peer::Lane::control,
+                                      .deadline = kReplicaSurveyDeadline};
 constexpr std::size_t kWaitingBytesMax = 1'000;
 
 // The body of the response is the reason as plain text.
@@ -40,10 +44,9 @@ Replicas::Replicas(Env& env, std::string node_id, metastore::Proposer& metastore
       peers_(peers) {}
 
 void Replicas::add_route(peer::Server& server) {
-  server.route(cat("GET ", kWaitingPath, "{topic}/{partition}"), peer::Lane::control,
-               [this](const peer::Sender&, http::Request request) {
-                 return serve_waiting(&service_, std::move(request));
-               });
+  server.route(kWhyWaiting, [this](const peer::Sender&, http::Request request) {
+    return serve_waiting(&service_, std::move(request));
+  });
 }
 
 Task<operations::ReplicaSurvey> Replicas::survey(TopicPartition id, Assignment row) {
@@ -79,9 +82,9 @@ Task<Result<operations::ReplicaLog>> Replicas::log_of(PartitionReplica replica, 
 
 Task<std::string> Replicas::waiting_at(std::string owner, TopicPartition id) {
   if (owner == self_) co_return service_.why_waiting(id);
-  peer::Call call(http::Method::get, cat(kWaitingPath, id.topic, '/', id.partition));
-  const auto response = co_await peers_.call(std::move(owner), peer::Lane::control, std::move(call),
-                                             kReplicaSurveyDeadline);
+  peer::Call call = kWhyWaiting.call_at({id.topic, cat(id.partition)});
+  const auto response = co_await peers_.call(std::move(owner), kWhyWaiting.lane, std::move(call),
+                                             kWhyWaiting.deadline);
   if (!response || response.value().status != 200) co_return std::string();
   co_return shortened(response.value().body, kWaitingBytesMax, "...");
 }

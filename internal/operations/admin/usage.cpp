@@ -1,5 +1,6 @@
 #include "internal/operations/admin/usage.h"
 
+#include "internal/cluster/peer/rpc.h"
 #include "internal/core/model/disks/disk_space.h"
 
 #include <utility>
@@ -11,7 +12,11 @@ using plans::NodeUsage;
 
 // A node reports what it has measured after kMeasureFor, so that its report arrives in time.
 constexpr Nanos kMeasureFor = std::chrono::milliseconds(700);
-constexpr Nanos kUsageDeadline = std::chrono::milliseconds(1200);
+// The response is a plans::NodeUsage. It can be large, so the caller decodes it off the loop.
+constexpr peer::Procedure kUsage{.method = http::Method::get,
+                                 .path = "/peer/v1/usage",
+                                 .lane = peer::Lane::data,
+                                 .deadline = std::chrono::milliseconds(1200)};
 constexpr std::size_t kPartitionsPerJob = 256;
 
 placement::Surveyed surveyed(const plans::UsageByNode& usage, const metastore::State& state) {
@@ -56,8 +61,7 @@ UsageCollector::UsageCollector(Env& env, const metastore::Proposer& metastore,
 }
 
 void UsageCollector::add_route(peer::Server& server) {
-  server.route("GET /peer/v1/usage", peer::Lane::data,
-               [this](peer::Sender, http::Request) { return serve(); });
+  server.route(kUsage, [this](peer::Sender, http::Request) { return serve(); });
 }
 
 // Adds the open partitions of this node to `usage`, and returns the other used ones.
@@ -124,9 +128,7 @@ Task<http::Response> UsageCollector::serve() {
 Task<Result<NodeUsage>> UsageCollector::ask(std::string node, Nanos deadline) {
   if (node == self_) co_return co_await measure();
   if (peers_ == nullptr) co_return Error(Errc::unreachable, "this node has no peers");
-  peer::Call call(http::Method::get, "/peer/v1/usage");
-  NARAD_CO_TRY(http::Response response,
-               co_await peers_->call(node, peer::Lane::data, std::move(call), deadline));
+  NARAD_CO_TRY(http::Response response, co_await peer::send(*peers_, node, kUsage, {}, deadline));
   if (response.status != 200) co_return Error(Errc::unavailable, std::move(response.body));
   auto job = [body = std::move(response.body)]() mutable {
     return plans::decode<NodeUsage>(std::move(body));
@@ -139,7 +141,7 @@ Task<plans::UsageByNode> UsageCollector::ask_members() {
   metastore_.view()->members.for_each([&](const auto& member) {
     if (member->status == metastore::MemberStatus::alive) nodes.push_back(member->id);
   });
-  auto answers = co_await asking_.ask(std::move(nodes), kUsageDeadline);
+  auto answers = co_await asking_.ask(std::move(nodes), kUsage.deadline);
   plans::UsageByNode usage;
   for (auto& [node, answer] : answers) {
     if (answer) usage[node] = std::move(answer.value());

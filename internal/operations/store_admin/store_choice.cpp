@@ -3,6 +3,7 @@
 #include <map>
 
 #include "internal/cluster/peer/peers.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/storage/tiering/context.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -11,7 +12,9 @@
 namespace narad::store_admin {
 namespace {
 
-constexpr Nanos kMarkerQueryTimeout = std::chrono::seconds(5);
+constexpr peer::Procedure kMarkerQuery{.path = "/peer/v1/store-marker",
+                                       .lane = peer::Lane::quick,
+                                       .deadline = std::chrono::seconds(5)};
 constexpr int kSeesMarker = 204, kLacksMarker = 409, kHasNoStore = 412;
 
 // The body is the store id in hexadecimal.
@@ -28,10 +31,9 @@ Task<http::Response> serve_marker_query(tiering::Context& context, http::Request
 }  // namespace
 
 void StoreChoice::add_route(peer::Server& server) {
-  server.route("POST /peer/v1/store-marker", peer::Lane::quick,
-               [this](peer::Sender, http::Request request) {
-                 return serve_marker_query(context_, std::move(request));
-               });
+  server.route(kMarkerQuery, [this](peer::Sender, http::Request request) {
+    return serve_marker_query(context_, std::move(request));
+  });
 }
 
 Task<Result<void>> StoreChoice::prepare() {
@@ -70,9 +72,8 @@ Task<Result<void>> StoreChoice::confirm(std::uint64_t store_id) {
   view->members.for_each([&](const auto& member) {
     if (member->id == context_.node_id()) return;
     if (member->status != metastore::MemberStatus::alive) return unknown.push_back(member->id);
-    peer::Call call(http::Method::post, "/peer/v1/store-marker", to_hex16(store_id));
-    answers[member->id] = calls.add(
-        peers_->call(member->id, peer::Lane::quick, std::move(call), kMarkerQueryTimeout));
+    answers[member->id] =
+        calls.add(peer::send(*peers_, member->id, kMarkerQuery, to_hex16(store_id)));
   });
   co_await calls.run();
   std::size_t seeing = 1;
