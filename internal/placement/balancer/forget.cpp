@@ -6,7 +6,9 @@
 
 #include "internal/cluster/membership/controller.h"
 #include "internal/cluster/membership/voters.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/core/wire/broker_messages.h"
+#include "internal/placement/balancer/leader_calls.h"
 #include "internal/placement/balancer/operations.h"
 #include "pkg/base/text.h"
 
@@ -29,10 +31,10 @@ Task<Result<ForgottenServer>> Operations::forget(std::string node) {
   if (raft.leader.empty() || raft.leader == node_ || caller_ == nullptr) {
     co_return Error(Errc::unavailable, "no metadata leader is known at the moment");
   }
-  peer::Call call(http::Method::post, "/peer/v1/forget", wire::encode(ForgottenServer{node}));
+  std::string request = wire::encode(ForgottenServer{node});
   NARAD_CO_TRY(const auto response,
-               co_await caller_->call(raft.leader, peer::Lane::control, std::move(call),
-                                      options_.pass_deadline));
+               co_await peer::send(*caller_, raft.leader, rpc::kForget, std::move(request),
+                                   options_.pass_deadline));
   if (response.status == 200) co_return wire::decode_forgotten_server(response.body);
   if (response.status == kRefused) co_return wire::decode_error(response.body);
   co_return Error(Errc::unavailable, cat("leader ", raft.leader,

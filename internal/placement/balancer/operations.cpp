@@ -4,8 +4,11 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/apply.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/cluster/peer/server.h"
+#include "internal/cluster/peer/shared_calls.h"
 #include "internal/core/model/topics/replica_moves.h"
+#include "internal/placement/balancer/leader_calls.h"
 #include "internal/placement/planner/explain.h"
 #include "internal/placement/planner/related_topics.h"
 #include "internal/placement/planner/safe_stop.h"
@@ -89,17 +92,13 @@ Operations::Operations(Env& env, Parts parts, OperationsOptions options)
       options_(std::move(options)) {}
 
 void Operations::add_routes(peer::Server& server) {
-  server.route(kLeaderFactsRoute, peer::Lane::control,
+  server.route(rpc::kLeaderFacts,
                [this](peer::Sender, http::Request) { return serve_facts(this); });
-  peer::RouteOptions pass;
-  pass.runs_to_its_end = true;
-  server.route(
-      kRebalanceRoute, peer::Lane::control,
-      [this](peer::Sender, http::Request) { return serve_rebalance(this); }, pass);
-  server.route(
-      kForgetRoute, peer::Lane::control,
-      [this](peer::Sender, http::Request r) { return serve_forget(this, std::move(r.body)); },
-      pass);
+  server.route(rpc::kRebalance,
+               [this](peer::Sender, http::Request) { return serve_rebalance(this); });
+  server.route(rpc::kForget, [this](peer::Sender, http::Request r) {
+    return serve_forget(this, std::move(r.body));
+  });
 }
 
 // ---- facts that only the leader has ------------------------------------------------------------
@@ -131,9 +130,8 @@ Task<Result<wire::LeaderFacts>> Operations::facts() {
   if (raft.leader.empty() || raft.leader == node_ || caller_ == nullptr) {
     co_return Error(Errc::unavailable, "no metadata leader is known at the moment");
   }
-  peer::Call call(http::Method::get, "/peer/v1/leader/facts");
-  auto response = co_await caller_->call(raft.leader, peer::Lane::control, std::move(call),
-                                         options_.ask_deadline);
+  auto response =
+      co_await peer::send(*caller_, raft.leader, rpc::kLeaderFacts, {}, options_.ask_deadline);
   if (!response) {
     co_return Error(Errc::unavailable,
                     cat("leader ", raft.leader, " did not respond: ", response.error().text()));
@@ -327,9 +325,8 @@ Task<std::set<std::string>> Operations::absent_voters(std::string node) {
       absent.insert(m.node);
       continue;
     }
-    peer::Call call(http::Method::get, "/peer/v1/who");
-    const auto response = co_await caller_->call(m.node, peer::Lane::control, std::move(call),
-                                                 options_.voter_deadline);
+    const auto response =
+        co_await peer::send(*caller_, m.node, peer::kWho, {}, options_.voter_deadline);
     if (!is_working_voter(response, m)) absent.insert(m.node);
   }
   co_return absent;
@@ -415,9 +412,8 @@ Task<Result<RebalanceOutcome>> Operations::pass_on_leader() {
   const cluster::RaftView raft = consensus_.raft();
   if (raft.leads) co_return co_await balancer_.rebalance();
   if (caller_ != nullptr && !raft.leader.empty() && raft.leader != node_) {
-    peer::Call call(http::Method::post, "/peer/v1/rebalance");
-    NARAD_CO_TRY(auto response, co_await caller_->call(raft.leader, peer::Lane::control,
-                                                       std::move(call), options_.pass_deadline));
+    NARAD_CO_TRY(auto response, co_await peer::send(*caller_, raft.leader, rpc::kRebalance, {},
+                                                    options_.pass_deadline));
     if (response.status == 200) co_return wire::decode_rebalance_outcome(response.body);
     co_return Error(Errc::unavailable,
                     cat("leader ", raft.leader, " responded: ",

@@ -25,10 +25,6 @@ class Server;
 
 namespace narad::placement {
 
-inline constexpr std::string_view kLeaderFactsRoute = "GET /peer/v1/leader/facts";
-inline constexpr std::string_view kRebalanceRoute = "POST /peer/v1/rebalance";
-inline constexpr std::string_view kForgetRoute = "POST /peer/v1/forget";
-
 struct OperationsOptions {
   Nanos barrier_deadline = std::chrono::seconds(5);
   Nanos ask_deadline = std::chrono::milliseconds(1500);  // for fetching the leader's facts
