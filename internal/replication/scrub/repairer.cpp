@@ -1,12 +1,10 @@
 #include "internal/replication/scrub/repairer.h"
 
 #include <algorithm>
+#include <functional>
 #include <vector>
 
 #include "internal/core/model/disks/data_missing.h"
-#include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/refusal.h"
-#include "internal/core/wire/status.h"
 #include "internal/replication/scrub/consumer_check.h"
 #include "internal/replication/scrub/segments.h"
 #include "pkg/base/text.h"
@@ -16,10 +14,15 @@
 namespace narad::scrub {
 namespace {
 
-constexpr std::string_view kFramesPath = "/peer/v1/replica/frames";
-constexpr std::string_view kWatermarkPath = "/peer/v1/replica/watermark";
+constexpr peer::Rpc<FetchCall, Fetched> fetch_at(std::string_view path) {
+  return {{.path = path, .lane = peer::Lane::replica, .deadline = std::chrono::seconds(5)},
+          {encode, decode_fetch_call},
+          {encode, decode_fetched}};
+}
+constexpr auto kFetchFrames = fetch_at("/peer/v1/replica/frames");
+constexpr auto kReportWatermark = fetch_at("/peer/v1/replica/watermark");
+
 constexpr std::uint64_t kStepBytes = 4u << 20;  // of one check, and of one response
-constexpr Nanos kFetchDeadline = std::chrono::seconds(5);
 constexpr Nanos kRepairRetry = std::chrono::seconds(1);
 constexpr std::size_t kReportedMax = 4096;
 
@@ -151,7 +154,7 @@ Task<Result<bool>> Repairer::restore_some(std::shared_ptr<Partition> log, LogRan
                        view->log,   *view->markers,     view->may_lack_markers};
   for (const std::string& node : sources_of(*state, *row, node_id())) {
     if (failures.contains(node)) continue;
-    Result<Fetched> fetched = co_await fetch(node, kFramesPath, call);
+    Result<Fetched> fetched = co_await fetch(node, kFetchFrames, call);
     if (!fetched) {
       failures.emplace(node, fetched.error());
       continue;
@@ -175,13 +178,9 @@ Task<Result<bool>> Repairer::restore_some(std::shared_ptr<Partition> log, LogRan
   co_return false;
 }
 
-Task<Result<Fetched>> Repairer::fetch(std::string node, std::string_view path, FetchCall call) {
-  peer::Call request(http::Method::post, std::string(path), encode(call));
-  NARAD_CO_TRY(const http::Response response,
-               co_await caller_.call(std::move(node), peer::Lane::replica, std::move(request),
-                                     kFetchDeadline));
-  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
-  NARAD_CO_TRY(Fetched frames, decode_fetched(response.body));
+Task<Result<Fetched>> Repairer::fetch(std::string node, const peer::Rpc<FetchCall, Fetched>& rpc,
+                                      FetchCall call) {
+  NARAD_CO_TRY(Fetched frames, co_await peer::ask(caller_, std::move(node), rpc, call));
   if (!frames) co_return frames;
   if (!call.wanted.contains({frames->from, frames->to()}))
     co_return Error(Errc::invalid_argument, "it sent frames that were not asked for");
@@ -246,38 +245,22 @@ Task<Result<void>> Repairer::report_watermark(TopicPartition id, Incarnation inc
   call.incarnation = incarnation;
   call.wanted.from.offset = watermark;
   call.consumers = consumers;
-  NARAD_CO_TRY(co_await fetch(row->owner_node, kWatermarkPath, std::move(call)));
+  NARAD_CO_TRY(co_await fetch(row->owner_node, kReportWatermark, std::move(call)));
   co_return ok();
 }
 
 // ---- answering ---------------------------------------------------------------------------------
 
 void Repairer::add_route(peer::Server& server) {
-  server.route(cat("POST ", kFramesPath), peer::Lane::replica,
-               [this](peer::Sender sender, http::Request request) {
-                 return respond(find_frames(std::move(sender.node_id), std::move(request.body)));
-               });
-  server.route(cat("POST ", kWatermarkPath), peer::Lane::replica,
-               [this](const peer::Sender&, http::Request request) {
-                 return respond(compare_watermark(std::move(request.body)));
-               });
-}
-
-Task<http::Response> Repairer::respond(Task<Result<Fetched>> finding) {
-  const Result<Fetched> frames = co_await std::move(finding);
-  if (!frames)
-    co_return http::json_response(wire::status_of(frames.error().code()),
-                                  wire::encode_error(frames.error()));
-  http::Response response;
-  response.body = encode(frames.value());
-  response.content_type = "application/octet-stream";
-  co_return response;
+  peer::serve(server, kFetchFrames, [this](const peer::Sender& sender, FetchCall call) {
+    return find_frames(sender.node_id, std::move(call));
+  });
+  peer::serve(server, kReportWatermark, std::bind_front(&Repairer::compare_watermark, this));
 }
 
 // Either replica may be the one that was rolled back. A partition that is opened calls its
 // followers.
-Task<Result<Fetched>> Repairer::compare_watermark(std::string body) {
-  NARAD_CO_TRY(const FetchCall call, decode_fetch_call(body));
+Task<Result<Fetched>> Repairer::compare_watermark(FetchCall call) {
   const Offset reported = call.wanted.from.offset;
   const metastore::ViewPtr state = metastore_.view();
   const Assignment* row = row_with(*state, call.id, call.incarnation, node_id());
@@ -305,8 +288,7 @@ Task<Result<Fetched>> Repairer::compare_watermark(std::string body) {
   co_return Fetched();
 }
 
-Task<Result<Fetched>> Repairer::find_frames(std::string caller, std::string body) {
-  NARAD_CO_TRY(const FetchCall call, decode_fetch_call(body));
+Task<Result<Fetched>> Repairer::find_frames(std::string caller, FetchCall call) {
   const Result<storage::Pin> pin = co_await open(call.id, call.incarnation);
   const metastore::ViewPtr state = metastore_.view();
   const Assignment* row = row_with(*state, call.id, call.incarnation, node_id());

@@ -12,6 +12,7 @@
 
 #include "internal/cluster/metastore/metastore.h"
 #include "internal/cluster/peer/peers.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/cluster/peer/server.h"
 #include "internal/replication/scrub/fetch.h"
 #include "internal/storage/partitions/confirmed_leases.h"
@@ -72,11 +73,11 @@ class Repairer {
   // Restores some frames of the range. Returns false if no replica that answers has any.
   Task<Result<bool>> restore_some(std::shared_ptr<Partition> log, LogRange damage,
                                   Failures& failures);
-  Task<Result<Fetched>> fetch(std::string node, std::string_view path, FetchCall call);
+  Task<Result<Fetched>> fetch(std::string node, const peer::Rpc<FetchCall, Fetched>& rpc,
+                              FetchCall call);
   void report_lost(const TopicPartition& id, const LogRange& damage);
-  static Task<http::Response> respond(Task<Result<Fetched>> finding);
-  Task<Result<Fetched>> find_frames(std::string caller, std::string body);
-  Task<Result<Fetched>> compare_watermark(std::string body);
+  Task<Result<Fetched>> find_frames(std::string caller, FetchCall call);
+  Task<Result<Fetched>> compare_watermark(FetchCall call);
 
   Env& env_;
   metastore::Proposer& metastore_;

@@ -2,14 +2,13 @@
 
 #include <algorithm>
 #include <cerrno>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 
+#include "internal/cluster/peer/rpc.h"
 #include "internal/core/model/names.h"
-#include "internal/core/wire/broker_messages.h"
-#include "internal/core/wire/refusal.h"
-#include "internal/core/wire/status.h"
 #include "internal/replication/scrub/consumer_check.h"
 #include "internal/replication/scrub/segments.h"
 #include "pkg/async/concurrent_tasks.h"
@@ -20,9 +19,12 @@
 namespace narad::scrub {
 namespace {
 
-constexpr std::string_view kDigestPath = "/peer/v1/replica/digest";
 constexpr std::uint64_t kDigestStepBytes = 4u << 20;
 constexpr Nanos kDigestDeadline = std::chrono::seconds(5);
+constexpr peer::Rpc<DigestCall, StepDigest> kDigest{
+    {.path = "/peer/v1/replica/digest", .lane = peer::Lane::replica, .deadline = kDigestDeadline},
+    {encode, decode_digest_call},
+    {encode, decode_step_digest}};
 // A replica that fails is asked again for this long, because it may be closing or opening its log.
 constexpr Nanos kDigestPatience = std::chrono::seconds(1);
 constexpr Nanos kDigestRetry = std::chrono::milliseconds(100);
@@ -151,12 +153,7 @@ Task<Result<StepDigest>> Verifier::ask_patiently(std::string node, DigestCall ca
 
 Task<Result<StepDigest>> Verifier::ask(std::string node, DigestCall call) {
   if (node == self_) co_return co_await read_digest(std::move(call));
-  peer::Call request(http::Method::post, std::string(kDigestPath), encode(call));
-  NARAD_CO_TRY(const http::Response response,
-               co_await caller_.call(std::move(node), peer::Lane::replica, std::move(request),
-                                     kDigestDeadline));
-  if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
-  NARAD_CO_TRY(const StepDigest step, decode_step_digest(response.body));
+  NARAD_CO_TRY(const StepDigest step, co_await peer::ask(caller_, std::move(node), kDigest, call));
   if (!answers(step, call.frames)) co_return malformed_message();
   co_return step;
 }
@@ -164,24 +161,7 @@ Task<Result<StepDigest>> Verifier::ask(std::string node, DigestCall call) {
 // ---- answering ---------------------------------------------------------------------------------
 
 void Verifier::add_route(peer::Server& server) {
-  server.route(cat("POST ", kDigestPath), peer::Lane::replica,
-               [this](const peer::Sender&, http::Request request) {
-                 return serve(std::move(request.body));
-               });
-}
-
-Task<http::Response> Verifier::serve(std::string body) {
-  Result<DigestCall> call = decode_digest_call(body);
-  if (!call) co_return http::json_response(400, wire::encode_error(call.error()));
-  const Result<StepDigest> step = co_await read_digest(std::move(call).value());
-  if (!step) {
-    co_return http::json_response(wire::status_of(step.error().code()),
-                                  wire::encode_error(step.error()));
-  }
-  http::Response response;
-  response.body = encode(step.value());
-  response.content_type = "application/octet-stream";
-  co_return response;
+  peer::serve(server, kDigest, std::bind_front(&Verifier::read_digest, this));
 }
 
 Task<Result<StepDigest>> Verifier::read_digest(DigestCall call) {

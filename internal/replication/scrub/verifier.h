@@ -35,7 +35,6 @@ class Verifier {
   Task<void> ask_all(DigestCall call, StepDigests& replicas, wire::ReplicaComparison& page);
   Task<Result<StepDigest>> ask_patiently(std::string node, DigestCall call);
   Task<Result<StepDigest>> ask(std::string node, DigestCall call);
-  Task<http::Response> serve(std::string body);
   Task<Result<StepDigest>> read_digest(DigestCall call);
   // Reads a closed replica from its files, because opening it would write to them. Returns nullopt
   // if it is open, or may need a repair.
