@@ -13,6 +13,7 @@
 #include "internal/replication/replicas/owner/log_reader.h"
 #include "internal/replication/replicas/owner/mover.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/doubling.h"
 #include "pkg/base/text.h"
 #include "pkg/reasons/reasons.h"
 
@@ -52,17 +53,17 @@ void Senders::start() {
 Task<void> Senders::send_to(std::size_t follower) {
   const FollowerProgress& progress = core_.follower(follower);
   bool fast = false;
-  for (Nanos retry = kSendRetryMin;;) {
+  for (Doubling<Nanos> retry{.first = kSendRetryMin, .max = kSendRetryMax};;) {
     co_await wait_for_news(follower);
     co_await mover_.pace(follower);
     const Result<void> sent = co_await send_once(follower, fast);
     if (sent) {
-      if (retry != kSendRetryMin) mover_.forget_failure();
-      if (!progress.failing) retry = kSendRetryMin;
+      if (retry.last > Nanos(0)) mover_.forget_failure();
+      if (!progress.failing) retry.reset();
       commits_.update();
       continue;
     }
-    if (retry == kSendRetryMin) {
+    if (retry.last == Nanos(0)) {
       NARAD_LOG_DEBUG(context_.env.log, "a call to a follower failed",
                       {"partition", to_string(owned_.id())}, {"node", progress.replica.node},
                       {"error", sent.error()});
@@ -74,8 +75,7 @@ Task<void> Senders::send_to(std::size_t follower) {
       wakeups_.activity.notify_all();
     core_.on_call_failed(follower);
     commits_.update();
-    co_await sleep_for(context_.env, retry);
-    retry = std::min(2 * retry, kSendRetryMax);
+    co_await sleep_for(context_.env, retry.next());
   }
 }
 
