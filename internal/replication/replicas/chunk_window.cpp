@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "internal/replication/replicas/replica_calls.h"
 #include "pkg/base/assert.h"
 
 namespace narad::replication {
@@ -26,7 +27,7 @@ bool ChunkWindow::is_open() const { return !calls_->failed && !closes_.passed(co
 Task<void> ChunkWindow::send(AppendCall call) {
   NARAD_ASSERT(call.chunk.has_value());
   NARAD_ASSERT(calls_->running <= kRunningWhileReading);
-  auto sent = context_.call(node_, peer::Lane::bulk, kAppendPath, encode(call), call_deadline_);
+  auto sent = context_.call(node_, rpc::kBulkAppend, encode(call), call_deadline_);
   ++calls_->running;
   tasks_.spawn("replica sender: ahead", run(std::move(sent), call.chunk->to(), calls_));
   return wait_for(kRunningWhileReading);

@@ -4,11 +4,13 @@
 #include <utility>
 
 #include "internal/cluster/metastore/rules/replica_rules.h"
+#include "internal/cluster/peer/rpc.h"
 #include "internal/core/model/disks/room_demand.h"
 #include "internal/core/model/restart_window.h"
 #include "internal/core/wire/broker_messages.h"
 #include "internal/core/wire/refusal.h"
 #include "internal/replication/replicas/hand_over_rules.h"
+#include "internal/replication/replicas/replica_calls.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -163,13 +165,13 @@ void Context::update_rate() {
   receiving.set_rate(rate);
 }
 
-Task<Result<ReplicaState>> Context::call(std::string node, peer::Lane lane, std::string_view path,
+Task<Result<ReplicaState>> Context::call(std::string node, const peer::Procedure& procedure,
                                          std::string body, Nanos deadline,
                                          std::function<void()> on_progress) {
-  peer::Call request(http::Method::post, std::string(path), std::move(body));
+  peer::Call request = procedure.call(std::move(body));
   request.on_progress = std::move(on_progress);
-  NARAD_CO_TRY(const http::Response response,
-               co_await caller_.call(std::move(node), lane, std::move(request), deadline));
+  NARAD_CO_TRY(const http::Response response, co_await caller_.call(std::move(node), procedure.lane,
+                                                                    std::move(request), deadline));
   if (response.status != 200) co_return wire::error_of_refusal(response.status, response.body);
   co_return decode_state(response.body);
 }
@@ -189,8 +191,8 @@ Task<std::vector<MemberAnswer>> Context::ask_in_sync(TopicPartition id, Row row,
                       std::ranges::find(row->replicas, replica) == row->replicas.end();
     answers.push_back({replica, std::nullopt, dead, lost});
     const ReplicaRef ref{id, row->incarnation, replica.disk, row->owner_epoch, leases};
-    slots.push_back(calls.add(call(replica.node, peer::Lane::replica, kStatePath, encode(ref),
-                                   options.silence, on_progress)));
+    slots.push_back(
+        calls.add(call(replica.node, rpc::kState, encode(ref), options.silence, on_progress)));
   }
   if (!slots.empty()) co_await calls.run();
   for (std::size_t i = 0; i < slots.size(); ++i) {

@@ -24,14 +24,14 @@
 #include "internal/storage/transfer/throttle.h"
 #include "pkg/async/event.h"
 
+namespace narad::peer {
+struct Procedure;
+}
 namespace narad::datadir {
 class DiskReserve;
 }
 
 namespace narad::replication {
-
-inline constexpr std::string_view kStatePath = "/peer/v1/replica/state";
-inline constexpr std::string_view kAppendPath = "/peer/v1/replica/append";
 
 // Returns how long planned work waits for each thing that would otherwise be repeated. The limit
 // keeps a freeze within its call, and a stop within systemd's timeout.
@@ -166,7 +166,7 @@ class Context {
   void prune();
 
   // ---- calls. `on_progress` is that of peer::Call.
-  Task<Result<ReplicaState>> call(std::string node, peer::Lane lane, std::string_view path,
+  Task<Result<ReplicaState>> call(std::string node, const peer::Procedure& procedure,
                                   std::string body, Nanos deadline,
                                   std::function<void()> on_progress = {});
   // Asks the other members of the in-sync set for their states, in the row's epoch.

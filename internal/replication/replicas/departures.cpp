@@ -3,7 +3,9 @@
 #include <set>
 #include <utility>
 
+#include "internal/cluster/peer/rpc.h"
 #include "internal/replication/replicas/owner.h"
+#include "internal/replication/replicas/replica_calls.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
@@ -11,15 +13,14 @@
 namespace narad::replication {
 namespace {
 
-constexpr std::string_view kDepartPath = "/peer/v1/replica/depart";
 constexpr Nanos kDepartureLook = std::chrono::milliseconds(10);
 
 }  // namespace
 
 void Departures::add_route(peer::Server& server) {
-  server.route(
-      cat("POST ", kDepartPath), peer::Lane::replica,
-      [this](peer::Sender from, const http::Request&) { return serve(std::move(from.node_id)); });
+  server.route(rpc::kDepart, [this](peer::Sender from, const http::Request&) {
+    return serve(std::move(from.node_id));
+  });
 }
 
 Task<void> Departures::depart() {
@@ -35,9 +36,8 @@ Task<void> Departures::depart() {
   owners.erase(context_.node_id);
   ConcurrentTasks calls(context_.env);
   for (const std::string& owner : owners) {
-    calls.add(caller_.call(owner, peer::Lane::replica,
-                           peer::Call(http::Method::post, std::string(kDepartPath), {}),
-                           planned_patience(context_.options.silence)));
+    calls.add(
+        peer::send(caller_, owner, rpc::kDepart, {}, planned_patience(context_.options.silence)));
   }
   co_await calls.run();
   context_.stop = Stop::departed;

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "internal/replication/replicas/replica_calls.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 
@@ -36,8 +37,8 @@ Task<bool> ask_for_calls(Context& context, std::string owner, std::vector<Follow
     if (!row || row->owner_node != owner) continue;
     const ReplicaRef ref{one.id, one.incarnation, row->owner_disk};
     row = {};
-    const auto state = co_await context.call(owner, peer::Lane::replica, kStatePath, encode(ref),
-                                             context.options.silence);
+    const auto state =
+        co_await context.call(owner, rpc::kState, encode(ref), context.options.silence);
     if (!state && state.error().code() == Errc::unreachable) break;
     const Deadline end = Deadline::after(context.env, kRejoinCallWait);
     while (state && !context.has_seen_complete(one.id) && !end.passed(context.env))

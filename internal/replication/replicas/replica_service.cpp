@@ -9,6 +9,7 @@
 #include "internal/core/wire/status.h"
 #include "internal/replication/replicas/owner.h"
 #include "internal/replication/replicas/rejoin.h"
+#include "internal/replication/replicas/replica_calls.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/text.h"
@@ -76,16 +77,14 @@ Service::Service(Env& env, Options options, metastore::Proposer& metastore,
 }
 
 void Service::add_routes(peer::Server& server) {
-  const peer::RouteOptions options{.body_bytes_max = peer::call_bytes_max(peer::Lane::replica),
-                                   .runs_to_its_end = true};
-  const auto add = [&](std::string_view path, auto* serve) {
+  const auto add = [&](const peer::Procedure& procedure, auto* serve) {
     auto handler = [this, serve](peer::Sender sender, http::Request request) {
       return serve(&followers_, std::move(sender), std::move(request));
     };
-    server.route(cat("POST ", path), {peer::Lane::replica, peer::Lane::bulk}, handler, options);
+    server.route(procedure, handler);
   };
-  add(kStatePath, serve_state);
-  add(kAppendPath, serve_append);
+  add(rpc::kState, serve_state);
+  add(rpc::kAppend, serve_append);
   departures_.add_route(server);
 }
 
@@ -122,8 +121,7 @@ Task<Result<ReplicaState>> Service::ask_state(PartitionReplica replica, TopicPar
                                               Incarnation incarnation) {
   ReplicaRef ref{std::move(id), incarnation, std::move(replica.disk)};
   if (replica.node == context_.node_id) return followers_.state(context_.node_id, std::move(ref));
-  return context_.call(std::move(replica.node), peer::Lane::replica, kStatePath, encode(ref),
-                       kStateDeadline);
+  return context_.call(std::move(replica.node), rpc::kState, encode(ref), kStateDeadline);
 }
 
 std::string Service::why_waiting(const TopicPartition& id) const {
@@ -190,8 +188,7 @@ void Service::owner_creates(const TopicPartition& id, const Assignment& row, Log
 }
 
 Task<void> Service::send_beginning(std::string node, std::string body) {
-  (void)co_await context_.call(std::move(node), peer::Lane::replica, kAppendPath, std::move(body),
-                               kStateDeadline);
+  (void)co_await context_.call(std::move(node), rpc::kAppend, std::move(body), kStateDeadline);
 }
 
 void Service::owner_cannot_open(const TopicPartition& id, const Error& why) {

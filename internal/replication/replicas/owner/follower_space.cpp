@@ -8,6 +8,7 @@
 
 #include "internal/core/model/disks/disk_fault.h"
 #include "internal/core/model/topics/replica_moves.h"
+#include "internal/replication/replicas/replica_calls.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
@@ -102,8 +103,7 @@ bool FollowerSpace::is_known_to_fit(const RoomDemand& demand) const {
 }
 
 Task<bool> FollowerSpace::ask_for_space(ReplicaRef ref, PartitionReplica follower) {
-  auto asking = context_.call(follower.node, peer::Lane::replica, kStatePath, encode(ref),
-                              context_.options.silence);
+  auto asking = context_.call(follower.node, rpc::kState, encode(ref), context_.options.silence);
   const auto state =
       co_await with_timeout(context_.env, context_.options.silence / 4, std::move(asking));
   if (!state || !*state) co_return false;

@@ -12,6 +12,7 @@
 #include "internal/replication/replicas/owner/lease_sharing.h"
 #include "internal/replication/replicas/owner/log_reader.h"
 #include "internal/replication/replicas/owner/mover.h"
+#include "internal/replication/replicas/replica_calls.h"
 #include "pkg/base/assert.h"
 #include "pkg/base/doubling.h"
 #include "pkg/base/text.h"
@@ -151,11 +152,10 @@ Task<Result<void>> Senders::send_once(std::size_t follower, bool& fast) {
   const auto on_progress = [this, follower] {
     core_.on_call_progress(follower, context_.env.clock.mono());
   };
-  NARAD_CO_TRY(
-      const ReplicaState state,
-      co_await context_.call(replica.node, call.throttled ? peer::Lane::bulk : peer::Lane::replica,
-                             kAppendPath, encode(call),
-                             call.throttled ? kCatchUpDeadline : kAppendDeadline, on_progress));
+  NARAD_CO_TRY(const ReplicaState state,
+               co_await context_.call(
+                   replica.node, call.throttled ? rpc::kBulkAppend : rpc::kAppend, encode(call),
+                   call.throttled ? kCatchUpDeadline : kAppendDeadline, on_progress));
   space_.note(replica, state);
   if (window) co_await window->drain();
   // A window that a late chunk has ended is not opened again at once.
@@ -176,8 +176,7 @@ Task<Result<bool>> Senders::lacks_stand_ins_for(PartitionReplica follower) {
     const ReplicaRef ref{owned_.id(), owned_.incarnation(), follower.disk,
                          core_.epoch().value_or(RaftIndex(0))};
     NARAD_CO_TRY(const ReplicaState state,
-                 co_await context_.call(follower.node, peer::Lane::replica, kStatePath, encode(ref),
-                                        kAppendDeadline));
+                 co_await context_.call(follower.node, rpc::kState, encode(ref), kAppendDeadline));
     const seglog::LogViewPtr view = log_.view();
     const bool has_them = !view->lacks_stand_ins() &&
                           std::min(state.end.offset, state.committed) >= view->stand_ins_end;
