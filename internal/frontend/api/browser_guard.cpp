@@ -27,9 +27,9 @@ std::string_view normal_form(std::string_view origin) {
 }
 
 bool has_host(std::string_view origin, std::string_view host) {
-  const std::optional<Url> url = split_url(origin);
-  if (!url || !url->is_origin()) return false;  // "null": a sandboxed page or a local file
-  return equal_ignoring_case(without_suffix(url->host_and_port, default_port(origin)),
+  const Url url = split_url(origin);
+  if (!url.is_origin()) return false;  // "null": a sandboxed page or a local file
+  return equal_ignoring_case(without_suffix(url.authority.value_or(""), default_port(origin)),
                              without_suffix(host, default_port(origin)));
 }
 
