@@ -9,6 +9,7 @@
 #include "internal/messages/schemas/schemas.h"
 #include "internal/security/rates.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/doubling.h"
 #include "pkg/base/shorten.h"
 #include "pkg/metrics/registry.h"
 #include "pkg/reasons/reasons.h"
@@ -128,8 +129,9 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
   bool has_reported_no_room = false;
   SkippedRecords skipped;
   Nanos paced_until = env_.clock.mono();
-  std::uint32_t records_max = kRedriveBatchMax;  // lower while the target's disks are nearly full
-  for (Nanos pause = kRedrivePauseMin;;) {
+  // The batch is smaller while the target's disks are nearly full.
+  Doubling<std::uint32_t> batch{.max = kRedriveBatchMax, .last = kRedriveBatchMax};
+  for (Doubling<Nanos> pause{.first = 2 * kRedrivePauseMin, .max = kRedrivePauseMax};;) {
     const metastore::TopicRowPtr row = uses_.metastore.view()->topics.get(topic);
     const bool same_topic = row && row->topic.incarnation == incarnation;
     const Redrive* redrive = same_topic ? redrive_due_on(*row, node_id_) : nullptr;
@@ -142,7 +144,7 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     skipped.follow(*redrive);
     Step step{
         row,     *redrive,    {topic, incarnation, redrive->id, redrive->steps, redrive->next},
-        skipped, paced_until, std::min(records_max, redrive_batch_size(*redrive))};
+        skipped, paced_until, std::min(batch.last, redrive_batch_size(*redrive))};
     step.looks_ahead = some_stayed;
     const Result<void> taken = co_await take_step(step);
     if (step.consumers) std::exchange(step.consumers, nullptr)->revoke(step.held);
@@ -153,8 +155,8 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     NARAD_ASSERT(moved <= held && moved <= step.records_max, "a step moves only what it holds");
     const bool lacks_room = !taken && taken.error().has(reasons::kNoRoom);
     const bool shrinks = lacks_room && step.records_max > 1;
-    if (taken) records_max = std::min<std::uint32_t>(2 * records_max, kRedriveBatchMax);
-    if (shrinks) records_max = std::max(std::min(held, step.records_max) / 2, 1U);
+    if (taken) batch.next();
+    if (shrinks) batch.last = std::max(std::min(held, step.records_max) / 2, 1U);
     if (!taken && !shrinks) step.report.problem = stored_text(taken.error().text());
     // The report of a departing owner would take the step number from that of its successor.
     const bool has_new_problem = !taken && !shrinks && taken.error().code() != Errc::not_owner &&
@@ -166,8 +168,8 @@ Task<void> Redriver::work(std::string topic, Incarnation incarnation) {
     }
     step.guard.reset();
     if (shrinks) continue;
-    pause = taken ? kRedrivePauseMin : std::min(2 * pause, kRedrivePauseMax);
-    if (!taken) co_await sleep_for(env_, pause);
+    if (taken) pause.reset();
+    if (!taken) co_await sleep_for(env_, pause.next());
   }
   NARAD_ASSERT(working_.contains(incarnation), "a topic has one worker");
   working_.erase(incarnation);
@@ -356,10 +358,10 @@ Task<Result<void>> Redriver::commit_and_settle(Step& step, TopicPartition to) {
 
 // Repeats the report until it is applied or refused. Its step number makes that harmless.
 Task<void> Redriver::report(metastore::AdvanceRedrive command) {
-  for (Nanos pause = kRedrivePauseMin;; pause = std::min(2 * pause, kRedrivePauseMax)) {
+  for (Doubling<Nanos> pause{.first = kRedrivePauseMin, .max = kRedrivePauseMax};;) {
     metastore::Command entry = command;
     if (co_await uses_.metastore.propose(std::move(entry))) co_return;
-    co_await sleep_for(env_, pause);
+    co_await sleep_for(env_, pause.next());
   }
 }
 
