@@ -154,6 +154,8 @@ TEST(FairTurns, EndlessJobs_StopFewOfTheWorkersThatRunTheirBatchesInSequence) {
     }
     if (sources[1].offer.lines[5].debt > debt) stopped_at.push_back(10 * batch);
   }
+  // Spare turns come in bursts of ten, after every 100 leases. Two bursts raise the debt to 13,
+  // which is three more than is free. The next turn is due (1 + 3)^3 spare turns later, in burst 9.
   EXPECT_EQ(stopped_at, (std::vector{100, 200, 900}));
 }
 
@@ -164,8 +166,10 @@ TEST(FairTurns, PriorityThatBeginsToWait_HasSavedNoTurnsForItsDebt) {
   sources.push_back(fair_source(1, {5, 0}));
   sources[1].offer.lines[5].debt = 1;  // through another node
   int passed = 0;
-  while (turns.choose(sources, {}).value().id == 0) ++passed;
-  EXPECT_EQ(passed, 79);
+  while (passed < 1'000 && turns.choose(sources, {}).value().id == 0) ++passed;
+  // A debt of one waits for (1 + 1)^3 spare turns from now on, and every tenth turn is one. The
+  // spare turns of the first thousand leases would have served it at once.
+  EXPECT_EQ(passed, 8 * 10 - 1);
 }
 
 TEST(FairTurns, BatchesCutToOneMessage_StillHaveEveryTenthSpare) {

@@ -121,6 +121,9 @@ class PlannedWork : public QueueTest {
     auto& target = dynamic_cast<dispatch::CommitTarget&>(c.broker(node));
     c.running(node).tasks.spawn("copy", commit(target, std::move(copy), outcomes));
   }
+  std::uint64_t confirmed() const {
+    return static_cast<std::uint64_t>(std::ranges::count_if(*outcomes, &Result<void>::has_value));
+  }
   // Node 1 gets a record that node 3 lacks. Node 3 takes over, and waits for node 2 to answer.
   void give_node_3_a_shorter_log() {
     c.net.block(c.machine(2).id(), c.machine(3).id());
@@ -352,11 +355,20 @@ TEST_F(PlannedWork, TheNewsOfAHandOverIsFasterThanAResponse_TheCopyIsConfirmed) 
   c.net.set_link(c.machine(3).id(), c.machine(sender).id(), {.latency_min = 100ms});
   const std::string to = cat('n', follower);
   ASSERT_TRUE(c.on(follower, c.admin(follower).start_move({{"orders", PartitionId(0)}, to, {}})));
-  for (int i = 0; i < 100; ++i, c.sim.run_for(20ms)) send_copy(sender);
+  std::size_t sent = 0;
+  for (; c.broker(sender).view()->assignment("orders", PartitionId(0))->owner_node != to;
+       c.sim.run_for(20ms)) {
+    ASSERT_LT(++sent, 100U);
+    send_copy(sender);
+  }
+  const auto confirmed_before_the_news = confirmed();
   c.sim.run_for(2s);
-  EXPECT_EQ(owner_of(c, parent), follower);
+  ASSERT_THAT(*outcomes, SizeIs(sent));
+  EXPECT_GT(confirmed(), confirmed_before_the_news);
+  // The former owner refuses the copies that arrive after its last commit.
   for (const Result<void>& outcome : *outcomes)
-    EXPECT_TRUE(outcome || outcome.error().code() != Errc::unreachable);
+    EXPECT_TRUE(outcome || outcome.error().code() != Errc::unreachable) << outcome.error().text();
+  EXPECT_EQ(progress(parent).backlog, 1 + confirmed());
 }
 
 TEST_F(PlannedWork, ACopyOpensAPartitionDuringItsHandOver_NoRefusedCopyIsStored) {
@@ -369,8 +381,8 @@ TEST_F(PlannedWork, ACopyOpensAPartitionDuringItsHandOver_NoRefusedCopyIsStored)
   for (; owner_of(c, parent) == 2; c.sim.run_for(2ms)) send_copy(1);
   end_stop(2, stopped);
   c.sim.run_for(10s);
-  const auto confirmed = std::ranges::count_if(*outcomes, &Result<void>::has_value);
-  EXPECT_EQ(progress(parent).backlog, 1U + static_cast<std::uint64_t>(confirmed));
+  EXPECT_LT(confirmed(), outcomes->size()) << "no copy was refused";
+  EXPECT_EQ(progress(parent).backlog, 1 + confirmed());
 }
 
 TEST_F(PlannedWork, AStoppingOwnerDoesNotKnowWhetherItHasHandedOver_ItConfirmsNoAck) {
@@ -385,7 +397,9 @@ TEST_F(PlannedWork, AStoppingOwnerDoesNotKnowWhetherItHasHandedOver_ItConfirmsNo
   auto acking = c.broker(2).settle(parent.name, parent.incarnation, job.handle, SettleMode::ack);
   const auto acked = c.on(2, with_timeout(c.machine(2).env(), 300ms, std::move(acking)));
   ASSERT_FALSE(*stopped);
-  EXPECT_FALSE(acked && *acked);
+  ASSERT_TRUE(acked.has_value());
+  ASSERT_FALSE(*acked);
+  EXPECT_EQ(acked->error().code(), Errc::not_owner) << acked->error().text();
   end_stop(2, stopped);
 }
 
@@ -583,6 +597,12 @@ class LateStart : public PlannedWork {
     for (const int node : nodes) stopped[node] = begin_stop(node);
     for (const auto& [node, flag] : stopped) end_stop(node, flag);
   }
+  void expect_wait_for_node_2() {
+    const auto refused = consume_once(c, 1, parent);
+    ASSERT_FALSE(refused);
+    EXPECT_EQ(refused.error().code(), Errc::unavailable) << refused.error().text();
+    EXPECT_THAT(refused.error().text(), HasSubstr("n2"));
+  }
   // The followers cannot leave the in-sync set, as in a larger cluster whose voters stop first.
   std::vector<api::LeasedMessage> stop_without_leader() {
     replicate();
@@ -611,7 +631,7 @@ TEST_F(LateStart, AllNodesStopAgainBeforeTheCollection_TheMarkerIsNoProofOfIt) {
   c.sim.run_for(20ms);
   stop_together({1, 3});
   boot_without_node_2();
-  EXPECT_FALSE(consume_once(c, 1, parent));
+  expect_wait_for_node_2();
   boot({2});
   expect_only(running);
 }
@@ -620,7 +640,7 @@ TEST_F(LateStart, TheFollowersStopWithoutALeader_TheyWaitForTheLastOwner) {
   const std::vector<api::LeasedMessage> running = stop_without_leader();
   boot_without_node_2();
   ASSERT_NE(owner_of(c, parent), 2);
-  EXPECT_FALSE(consume_once(c, 1, parent));
+  expect_wait_for_node_2();
   boot({2});
   expect_only(running);
 }
@@ -632,7 +652,7 @@ TEST_F(LateStart, TheLastOwnerStopsAgainWhileANodeIsMissing_TheLeaderKeepsItInSy
   stop_in_order(2);
   c.machine(3).boot();
   c.sim.run_for(15s);
-  EXPECT_FALSE(consume_once(c, 1, parent));
+  expect_wait_for_node_2();
   boot({2});
   expect_only(running);
 }
@@ -684,7 +704,7 @@ TEST_F(LateStart, TheLastOwnerFallsSilentAfterTheComparison_TheOwnerKeepsItInSyn
   disk.set_watch({});
   cut_off(2);
   c.sim.run_for(10s);
-  EXPECT_FALSE(consume_once(c, 1, parent));
+  expect_wait_for_node_2();
   c.net.heal();
   c.sim.run_for(10s);
   expect_only(running);
