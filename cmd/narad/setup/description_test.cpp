@@ -113,6 +113,7 @@ TEST(GeneratedConfig, EveryNode_GetsValidSettingsAndAnAddedOneOnlyJoins) {
 }
 
 TEST(GeneratedConfig, EverySettingThatMayBeSet_KeepsItsValue) {
+  int settable = 0;
   for (const SettingInfo& setting : describe_settings()) {
     Description cluster = described({"a=f", "b=g", "c=h"});
     if (setting.path.starts_with("timing.") ||
@@ -123,7 +124,9 @@ TEST(GeneratedConfig, EverySettingThatMayBeSet_KeepsItsValue) {
     const auto values = describe_settings(config.value());
     EXPECT_EQ(std::ranges::find(values, setting.path, &SettingInfo::path)->default_value,
               setting.default_value);
+    ++settable;
   }
+  EXPECT_GT(settable, 0);
 }
 
 TEST(GeneratedProxyConfig, OnlyANodeWithAName_GetsASecondServerThatAsksTheNameServer) {

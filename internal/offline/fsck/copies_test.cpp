@@ -581,6 +581,7 @@ TEST(Resume, DamagedState_IsRefused) {
   ResumeState state;
   state.segments[{}].digests = {1, 2};
   Bytes bytes = encode_resume_state(state);
+  ASSERT_TRUE(decode_resume_state(bytes));
   for (std::byte& byte : bytes) {
     byte ^= std::byte{1};
     EXPECT_FALSE(decode_resume_state(bytes));

@@ -126,6 +126,8 @@ TEST(CheckWal, DamagedRecordInTheMiddle_IsNamedWithBytesAndSequence) {
 TEST(CheckWal, EveryFrameDamagedInTurn_IsNamed) {
   auto sound = wal();
   const auto all = segments(*sound);
+  ASSERT_FALSE(all.empty());
+  ASSERT_LT(frame_at(*sound, all.front(), 0), all.front().end_at);
   for (const SegmentFile& segment : all) {
     for (std::size_t n = 0; frame_at(*sound, segment, n) < segment.end_at; ++n) {
       auto fs = sound->clone();

@@ -361,7 +361,9 @@ TEST_F(Operate, SafeToStop_OtherVoterRunsButKnowsNoLeader_IsRefused) {
   for (int i = 1; i <= 3; ++i) w().node(cat("n", i)).drain.wal_open = true;
   w().sim.run_for(7s);
   w().raft_group.cut.insert("n3");
-  EXPECT_FALSE(ask("n1", on("n1").safe_to_stop("n2")).value().safe());
+  const StopVerdict verdict = ask("n1", on("n1").safe_to_stop("n2")).value();
+  ASSERT_EQ(verdict.reasons.size(), 1U);
+  EXPECT_EQ(verdict.reasons[0].rule, StopRule::no_live_majority);
 }
 
 TEST_F(Operate, HoldForStop_KeepsTheAnswerTrue_AndTheNextOneIsToldSo) {

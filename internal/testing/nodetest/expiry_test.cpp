@@ -77,6 +77,7 @@ TEST_F(Expiring, MessagesThatExpireWhileTheNodeIsDown_AreNotDeliveredAtItsStart)
     const auto got = consume_once(c, 1, parent);
     ASSERT_TRUE(!got || got.value().empty());
   }
+  EXPECT_TRUE(consume_once(c, 1, parent).value().empty());  // the partition is served by now
   EXPECT_TRUE(c.ready(2));
 }
 

@@ -226,7 +226,9 @@ TEST_F(ReplicaMoves, DeadNodeHeldOnlyReplicas_ItIsRemovedWithoutAcceptingLoss) {
 
 TEST_F(ReplicaMoves, DrainThatLeavesTooFewNodes_IsRefused) {
   create({"n1", "n2", "n3", "n4"});
-  EXPECT_FALSE(on(1, admin(1).decommission("n2", false)).value().accepted);
+  const DrainOutcome outcome = on(1, admin(1).decommission("n2", false)).value();
+  EXPECT_FALSE(outcome.accepted);
+  EXPECT_TRUE(outcome.verdict.has(DrainRule::no_receiver));
 }
 
 // Every node has the disks /data and /volume.

@@ -317,6 +317,7 @@ TEST(SqsNodes, QuietQueue_KeepsItsOrder_AndABusyOneUsesEveryPartition) {
   for (int n = 10; n < 210; ++n) ASSERT_EQ(send(n), "ok");
   c.sim.run_for(1s);
   const auto stats = c.on(1, c.broker(1).partition_stats("q", {}));
+  ASSERT_GT(stats.value().size(), 1U);
   for (const auto& stat : stats.value())
     EXPECT_GT(stat.consumers.value_or(ConsumerProgress()).backlog, 0u);
 }

@@ -148,7 +148,9 @@ TEST(UnavailablePartitions, DataIsMissingAtAnotherNode_ThatNodeReportsItAndConsu
   const int asked = owner % 3 + 1;
   ASSERT_TRUE(c.machine(owner).disk().rename("/data/topics/t", "/elsewhere"));
   c.sim.run_for(10s);
-  EXPECT_FALSE(consume_once(c, asked, topic));
+  const auto refused = consume_once(c, asked, topic);
+  ASSERT_FALSE(refused);
+  EXPECT_EQ(refused.error().code(), Errc::unavailable) << refused.error().text();
   const std::string id = cat("n", owner);
   const auto reports = c.on(asked, c.admin(asked).move_reports({id}, 2s));
   EXPECT_EQ(reports.at(id).value().partitions_missing, 1u);

@@ -197,6 +197,7 @@ TEST_F(TrueCounts, NodeIsCutOff_ReportsNoFiguresOfWhatTheOthersMayHaveChanged) {
   c.sim.run_for(15s);
   const messages::BacklogSummary summary =
       c.on(2, c.running(2).node.backlogs().summarize({row_of(parent), row_of(unused)}));
+  ASSERT_EQ(summary.topics.size(), 2U);
   for (const messages::TopicBacklog& topic : summary.topics)
     EXPECT_GT(topic.partitions_unavailable, 0U);
 }
