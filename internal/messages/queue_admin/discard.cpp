@@ -56,7 +56,7 @@ Task<Result<messages::PurgeReport>> Service::discard(metastore::TopicRowPtr row,
   if (!request.dry_run) {
     NARAD_CO_TRY(check_protection(topic, metastore::check_protection_of_discarding));
   }
-  messages::PurgeReport report = co_await empty_wals(topic, kDiscardWalWait);
+  messages::PurgeReport report = co_await empty_wals(topic, kDiscardWalWait, Absent::mirrors_vouch);
   report.messages = 0;
   NARAD_CO_TRY(co_await uses_.broker.catch_up());
   const metastore::TopicRowPtr now = uses_.metastore.view()->topics.get(topic.name);

@@ -38,7 +38,7 @@ Task<Result<std::uint64_t>> Service::wait_span_of(const Topic& topic, PartitionI
 }
 
 Task<std::chrono::milliseconds> Service::retention_needed(metastore::TopicRowPtr topic) {
-  (void)co_await empty_wals(topic->topic, kRecentMessagesWait);
+  (void)co_await empty_wals(topic->topic, kRecentMessagesWait, Absent::is_obstacle);
   ConcurrentTasks calls(env_);
   std::vector<ConcurrentTasks::Slot<Result<std::uint64_t>>> spans;
   spans.reserve(topic->topic.partitions);
