@@ -45,13 +45,13 @@ Result<bool> may_serve(Purpose purpose, const Standing& standing) {
       return changing_owner();
     return true;
   }
-  // It must not look empty meanwhile.
+  // A partition that is being rebuilt must not look empty.
   if (standing.rebuilding) return store_failure(kRebuildingText).with_reason(kRebuilding);
   if (purpose == Purpose::read) return true;
   if (standing.awaited && purpose != Purpose::dead_letter) return *standing.awaited;
   // A node that learns of its successor while it opens the partition may lack the last commits.
   if (move == MoveState::gone) return new_owner();
-  // It would show running and acked jobs as ready.
+  // An owner that is still collecting would show running and acked jobs as ready.
   if (purpose == Purpose::inspect)
     return standing.collecting ? changing_owner() : Result<bool>(true);
 
