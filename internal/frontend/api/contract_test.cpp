@@ -26,7 +26,9 @@ struct Creating : Fixture {
 
 TEST(TopicRules, RetentionZero_KeepsForEver) {
   const std::int64_t by_default = 604'800'000;
-  Creating f(Options{.default_retention_ms = by_default});
+  Options options;
+  options.default_retention_ms = by_default;
+  Creating f(options);
   f.topic("zero", R"(,"retention_ms":0)");
   f.topic("absent");
   EXPECT_EQ(f.retention("zero"), 0);

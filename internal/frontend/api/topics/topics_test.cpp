@@ -154,7 +154,9 @@ TEST(GetTopic, UnreachableOwner_IsNoPartialAnswer) {
 }
 
 TEST(ChangeTopic, Settings_AnswerTheTopicAfterwards) {
-  Fixture f(Options{.default_retention_ms = 604'800'000});
+  Options options;
+  options.default_retention_ms = 604'800'000;
+  Fixture f(options);
   f.topic("orders");
   auto response = f.patch("/v1/topics/orders", R"({"retention_ms":3600000})");
   EXPECT_EQ(response.status, 200);
