@@ -4,6 +4,7 @@
 
 #include "internal/frontend/api/audited_write.h"
 #include "internal/frontend/api/browser_guard.h"
+#include "internal/frontend/api/member_wait.h"
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/sqs/actions/actions.h"
 #include "internal/frontend/sqs/names.h"
@@ -254,6 +255,8 @@ Task<http::Response> Endpoint::run(const Action& action, http::Request& request,
   if (!reply) co_return failure(request, reply.error());
   http::Response response{200, std::move(reply.value()), kJsonType, {}};
   response.charge = std::move(call.charge);
+  if (action.awaits_members)
+    response = co_await api::once_members_know(context_, std::move(response));
   // The response to a write is never withheld, because the write has already happened.
   const bool only_reads =
       action.audit.empty() && (action.access == Access::own || action.access == Access::read);

@@ -520,6 +520,30 @@ TEST(SqsNodes, Key_HasTheGrantsThatItsUserHasNow) {
   }
 }
 
+TEST(SqsNodes, DeletedQueue_IsUnknownToEveryNodeThatTheResponseDoesNotName) {
+  SqsCluster c;
+  const auto create_and_delete = [&c](int node, bool through_sqs) {
+    EXPECT_EQ(c.sqs(node, "CreateQueue").code(), "ok");
+    return through_sqs
+               ? c.send(node, c.signed_request("DeleteQueue", R"({"QueueUrl":"http://h/0/q"})"))
+               : c.native(node, http::Method::delete_, "/v1/topics/q");
+  };
+  for (const bool through_sqs : {false, true}) {
+    for (int node = 1; node <= 3; ++node) {
+      const SqsAnswer deleted = create_and_delete(node, through_sqs);
+      EXPECT_EQ(deleted.status, through_sqs ? 200 : 204);
+      EXPECT_EQ(deleted.headers.get("X-Narad-Unconfirmed-Nodes"), std::nullopt);
+      for (int i = 1; i <= 3; ++i) EXPECT_FALSE(c.broker(i).view()->topics.contains("q"));
+    }
+  }
+  c.net.partition({c.machine(3).id()});
+  c.sim.run_for(5s);
+  for (const bool through_sqs : {false, true}) {
+    const SqsAnswer deleted = create_and_delete(1, through_sqs);
+    EXPECT_EQ(deleted.headers.get("X-Narad-Unconfirmed-Nodes"), "n3") << deleted.body;
+  }
+}
+
 TEST(SqsNodes, RevokedKey_IsRefusedByEveryNodeThatTheResponseDoesNotName) {
   SqsCluster c;
   for (int node = 1; node <= 3; ++node) {

@@ -3,6 +3,7 @@
 
 #include "internal/cluster/metastore/rules/fanout_rules.h"
 #include "internal/cluster/metastore/rules/topic_rules.h"
+#include "internal/frontend/api/member_wait.h"
 #include "internal/frontend/api/query_fields.h"
 #include "internal/frontend/api/rehearsal.h"
 #include "internal/frontend/api/routes.h"
@@ -327,7 +328,9 @@ Task<http::Response> delete_topic(Context& context, http::Request request) {
   if (!guard) co_return fail(context.env.log, "delete topic", guard.error());
   auto deleted = co_await guard.value().delete_topic(name);
   if (!deleted) co_return fail_write(context, call_of(request), "delete topic", deleted.error());
-  co_return http::empty_response(204);
+  // A member that does not know of it would confirm messages for the deleted topic, even after one
+  // with the same name has been created.
+  co_return co_await once_members_know(context, http::empty_response(204));
 }
 
 }  // namespace narad::api

@@ -1,4 +1,5 @@
 // Handlers that add, list and remove the access keys of a user.
+#include "internal/frontend/api/member_wait.h"
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/users/user_changes.h"
 #include "pkg/json/writer.h"

@@ -1,7 +1,6 @@
 #pragma once
 // What the handlers that change a user share.
 #include "internal/frontend/api/routes.h"
-#include "pkg/base/words.h"
 
 namespace narad::api {
 
@@ -24,14 +23,6 @@ inline Task<Result<metastore::UserPtr>> user_to_change(Context& context, std::st
     NARAD_CO_TRY(co_await context.broker.catch_up());
   }
   co_return context.security.view()->users.get(name);
-}
-
-// Waits until the other members know that access keys have lost rights. Adds a header that names
-// those that may not.
-inline Task<http::Response> once_members_know(Context& context, http::Response response) {
-  const std::vector<std::string> behind = co_await context.admin.await_members();
-  if (!behind.empty()) response.headers.add("X-Narad-Unconfirmed-Nodes", joined(behind));
-  co_return response;
 }
 
 }  // namespace narad::api

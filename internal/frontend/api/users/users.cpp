@@ -1,5 +1,6 @@
 // Handlers that create, list, get and delete users, and set their grants and passwords.
 #include "internal/frontend/api/gate.h"
+#include "internal/frontend/api/member_wait.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
 #include "internal/frontend/api/topics/loss_guard.h"

@@ -12,7 +12,7 @@ namespace narad::sqs {
 std::span<const Action> all_actions() {
   static constexpr Action kActions[] = {
       {"CreateQueue", create_queue, Access::own, "create_topic"},
-      {"DeleteQueue", delete_queue, Access::manage, "delete_topic"},
+      {"DeleteQueue", delete_queue, Access::manage, "delete_topic", true},
       {"GetQueueUrl", get_queue_url, Access::own},
       {"ListQueues", list_queues, Access::own},
       {"ListDeadLetterSourceQueues", list_dead_letter_source_queues, Access::read},

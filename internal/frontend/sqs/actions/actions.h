@@ -63,6 +63,7 @@ struct Action {
   Task<Reply> (*run)(Call& call);
   Access access;
   std::string_view audit = {};  // the action in the audit log; empty unless it changes a queue
+  bool awaits_members = false;  // see api::once_members_know()
 };
 std::span<const Action> all_actions();
 

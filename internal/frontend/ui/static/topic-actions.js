@@ -138,9 +138,11 @@ export function deleteTopic({sources}, queue) {
   const body = () => h('div', {class: 'stack'}, fields, loss.fields());
   confirm({title: `Delete ${name}?`, verb: 'Delete topic', dangerous: true, check: 'the queues', body}, async form => {
     if (textOf(form, 'name') !== name) throw invalid(`the name is not ${name}`);
-    await loss.request(form, 'DELETE', topicPath(name));
+    const {headers} = await loss.request(form, 'DELETE', topicPath(name));
+    const unaware = headers.get('X-Narad-Unconfirmed-Nodes');
     refreshTopics(sources);
     go('queues');
-    showOutcome('good', `Deleted ${name}.`);
+    showOutcome('good', `Deleted ${name}.`, unaware
+      ? [`These members did not confirm the deletion, and may accept and then discard messages for this name until they reach the leader: ${unaware}.`] : []);
   });
 }
