@@ -300,7 +300,7 @@ CommandSpec topic_discard_command() {
               "no consumer gets them. Give at least one of --key, --source, --reason, --contains "
               "and --cause. The command shows the count and asks first.\n\n"
               "  narad topic discard orders-dlq --reason 'no such customer'\n\n"
-              "The command needs the same rights as a purge. If a node is "
+              "The command needs the rights for a purge, and a consume grant. If a node is "
               "down, the command settles what it can reach, names the rest, and exits 1. It is "
               "safe to repeat.",
           .flags =
