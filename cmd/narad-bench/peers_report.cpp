@@ -6,6 +6,7 @@
 #include <set>
 
 #include "pkg/base/text.h"
+#include "pkg/base/utf8.h"
 
 namespace narad::e2e::peers {
 namespace {
@@ -39,12 +40,6 @@ std::string format_target(double target) {
 
 bool more_is_better(const Comparison& comparison) {
   return comparison.unit == Unit::messages_per_second;
-}
-
-// Returns the number of characters in UTF-8 text.
-std::size_t width_of(const std::string& text) {
-  return static_cast<std::size_t>(
-      std::count_if(text.begin(), text.end(), [](char c) { return (c & 0xc0) != 0x80; }));
 }
 
 // Returns the median of this build, followed by those of the other sides with their names.
@@ -106,13 +101,13 @@ std::string aligned_table(const std::vector<Cells>& lines) {
   for (std::size_t column = 0; column < lines[0].size(); ++column) {
     std::size_t width = 0;
     for (std::size_t i = 1; i < lines.size(); ++i) {
-      width = std::max(width, width_of(lines[i][column]));
+      width = std::max(width, count_characters(lines[i][column]));
     }
     if (width == 0) continue;  // no row has a value in this column
-    width = std::max(width, width_of(lines[0][column]));
+    width = std::max(width, count_characters(lines[0][column]));
     for (std::size_t i = 0; i < lines.size(); ++i) {
       const std::string& cell = lines[i][column];
-      text[i] += cat(" ", cell, std::string(width - width_of(cell), ' '), " |");
+      text[i] += cat(" ", cell, std::string(width - count_characters(cell), ' '), " |");
     }
     rule += std::string(width + 2, '-') + "|";
   }

@@ -1,19 +1,12 @@
 #include "pkg/base/mend.h"
 
 #include "pkg/base/text.h"
+#include "pkg/base/utf8.h"
 
 namespace narad {
 namespace {
 
 constexpr std::size_t kCharacterBytesMax = 4;
-
-// Returns the size of the first character, or 0 if it is malformed.
-std::size_t first_character_size(std::string_view text) {
-  for (std::size_t size = 1; size <= kCharacterBytesMax && size <= text.size(); ++size) {
-    if (is_utf8(text.substr(0, size))) return size;
-  }
-  return 0;
-}
 
 std::string with_valid_characters(std::string_view text) {
   std::string out;
@@ -28,7 +21,7 @@ std::string with_valid_characters(std::string_view text) {
 // Moves `at` by `step` to the start of a character, if one is near.
 std::size_t character_start(std::string_view text, std::size_t at, int step) {
   for (std::size_t moved = 1; moved < kCharacterBytesMax && at > 0 && at < text.size(); ++moved) {
-    if ((static_cast<unsigned char>(text[at]) & 0xc0U) != 0x80U) break;
+    if (!continues_character(text[at])) break;
     at = step < 0 ? at - 1 : at + 1;
   }
   return at;

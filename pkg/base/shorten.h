@@ -3,6 +3,8 @@
 #include <string>
 #include <string_view>
 
+#include "pkg/base/utf8.h"
+
 namespace narad {
 
 // Returns at most `bytes_max` bytes of `text`, cut at a character boundary. If anything was cut,
@@ -11,7 +13,7 @@ inline std::string shortened(std::string_view text, std::size_t bytes_max,
                              std::string_view mark = {}) {
   if (text.size() <= bytes_max) return std::string(text);
   std::size_t end = bytes_max;
-  while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xc0) == 0x80) --end;
+  while (end > 0 && continues_character(text[end])) --end;
   return std::string(text.substr(0, end)).append(mark);
 }
 
@@ -20,7 +22,7 @@ inline std::string shortened(std::string_view text, std::size_t bytes_max,
 inline std::string abridged(std::string_view text, std::size_t bytes_max) {
   if (text.size() <= bytes_max) return std::string(text);
   std::size_t tail = text.size() - bytes_max / 2;
-  while (tail < text.size() && (static_cast<unsigned char>(text[tail]) & 0xc0) == 0x80) ++tail;
+  while (tail < text.size() && continues_character(text[tail])) ++tail;
   return shortened(text, bytes_max / 2, "...").append(text.substr(tail));
 }
 

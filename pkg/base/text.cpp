@@ -54,6 +54,12 @@ std::string detail::TextPart::join(std::initializer_list<TextPart> parts) {
   return out;
 }
 
+std::string lower_case(std::string_view text) {
+  std::string out(text);
+  for (char& c : out) c = to_lower(c);
+  return out;
+}
+
 std::string to_hex16(std::uint64_t value) {
   std::string out(16, '0');
   for (std::size_t i = 16; i-- > 0; value >>= 4) out[i] = kHex[value & 15];
@@ -121,30 +127,6 @@ std::optional<Bytes> parse_base64(std::string_view text) {
 }
 
 namespace {
-// Returns the length of the well-formed UTF-8 sequence at `p`, or 0.
-std::size_t utf8_sequence(const unsigned char* p, const unsigned char* end) {
-  const unsigned c = *p;
-  if (c < 0x80) return 1;
-  std::size_t extra = 0;
-  std::uint32_t value = 0, least = 0;
-  if ((c & 0xe0) == 0xc0) {
-    extra = 1, value = c & 0x1f, least = 0x80;
-  } else if ((c & 0xf0) == 0xe0) {
-    extra = 2, value = c & 0x0f, least = 0x800;
-  } else if ((c & 0xf8) == 0xf0) {
-    extra = 3, value = c & 0x07, least = 0x10000;
-  } else {
-    return 0;
-  }
-  if (static_cast<std::size_t>(end - p) <= extra) return 0;
-  for (std::size_t i = 1; i <= extra; ++i) {
-    if ((p[i] & 0xc0) != 0x80) return 0;
-    value = value << 6 | (p[i] & 0x3fu);
-  }
-  if (value < least || value > 0x10ffff || (value >= 0xd800 && value <= 0xdfff)) return 0;
-  return extra + 1;
-}
-
 // Most text is plain ASCII, so it is scanned eight bytes at a time. These helpers return a mask
 // with a non-zero byte wherever `word` has a matching byte. The lowest non-zero byte is always a
 // true match.
@@ -157,47 +139,37 @@ std::uint64_t bytes_equal(std::uint64_t word, char c) {
   return bytes_below(word ^ static_cast<unsigned char>(c) * kOnes, 1);
 }
 
-// Skips ASCII eight bytes at a time. With `in_json`, also stops at characters that need escaping.
-template <bool in_json>
-const unsigned char* skip_plain(const unsigned char* p, const unsigned char* end) {
+// Skips ASCII that needs no escape in JSON, eight bytes at a time.
+const char* skip_plain(const char* p, const char* end) {
   for (; end - p >= 8; p += 8) {
     std::uint64_t word = 0;
     std::memcpy(&word, p, 8);
-    std::uint64_t other = word & kHighs;
-    if (in_json)
-      other |= bytes_below(word, 0x20) | bytes_equal(word, '"') | bytes_equal(word, '\\');
-    if (other != 0) break;
+    const std::uint64_t escaped =
+        bytes_below(word, 0x20) | bytes_equal(word, '"') | bytes_equal(word, '\\');
+    if (((word & kHighs) | escaped) != 0) break;
   }
   return p;
 }
+
+// Returns the size of the character at `p`, or 0 if JSON cannot hold it as it is.
+std::size_t plain_character_size(const char* p, const char* end) {
+  const auto c = static_cast<unsigned char>(*p);
+  if (c >= 0x80) return first_character_size({p, end});
+  return c >= 0x20 && c != '"' && c != '\\' ? 1 : 0;
+}
 }  // namespace
 
-bool is_utf8(std::string_view text) {
-  const auto* p = reinterpret_cast<const unsigned char*>(text.data());
-  const auto* end = p + text.size();
-  while ((p = skip_plain<false>(p, end)) < end) {
-    const std::size_t n = utf8_sequence(p, end);
-    if (n == 0) return false;
-    p += n;
-  }
-  return true;
-}
-
 void append_json_string(std::string& out, std::string_view text) {
-  static constexpr char kHex[] = "0123456789abcdef";
-  const auto* p = reinterpret_cast<const unsigned char*>(text.data());
-  const auto* end = p + text.size();
+  const char* p = text.data();
+  const char* end = p + text.size();
   out += '"';
   while (p < end) {
-    const auto* run = p;  // bytes that go out as they are
-    p = skip_plain<true>(p, end);
-    std::size_t n = 0;
-    while (p < end && *p >= 0x20 && *p != '"' && *p != '\\' && (n = utf8_sequence(p, end)) != 0) {
-      p += n;
-    }
-    out.append(reinterpret_cast<const char*>(run), static_cast<std::size_t>(p - run));
+    const char* run = p;  // bytes that go out as they are
+    p = skip_plain(p, end);
+    for (std::size_t n = 1; n != 0 && p < end; p += n) n = plain_character_size(p, end);
+    out.append(run, static_cast<std::size_t>(p - run));
     if (p == end) break;
-    const unsigned c = *p++;
+    const unsigned c = static_cast<unsigned char>(*p++);
     switch (c) {
       case '"':
         out += "\\\"";

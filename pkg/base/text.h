@@ -1,6 +1,6 @@
 #pragma once
-// Pure text helpers: concatenation, hex, base64, UTF-8, byte sizes, timestamps, and durations in
-// the Go syntax that the HTTP API accepts.
+// Pure text helpers: concatenation, letter case, hex, base64, byte sizes, timestamps, and durations
+// in the Go syntax that the HTTP API accepts. It also provides utf8.h.
 #include <charconv>
 #include <chrono>
 #include <cstdint>
@@ -13,6 +13,7 @@
 #include "pkg/base/bytes.h"
 #include "pkg/base/ids.h"
 #include "pkg/base/result.h"
+#include "pkg/base/utf8.h"  // IWYU pragma: export
 
 namespace narad {
 
@@ -46,6 +47,10 @@ std::string cat(const Parts&... parts) {
   return detail::TextPart::join({detail::TextPart(parts)...});
 }
 
+// These convert ASCII letters to lower case, whatever the locale, and keep all other bytes.
+constexpr char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
+std::string lower_case(std::string_view text);
+
 // Lower-case hex, two digits a byte.
 std::string to_hex(ByteView bytes);
 // Parses exactly 16 hex digits of either case. Returns nullopt for any other input.
@@ -54,9 +59,6 @@ std::optional<std::uint64_t> parse_hex16(std::string_view text);
 // Standard padded base64 (RFC 4648, section 4). Decoding is strict: padding required, no spaces.
 std::string to_base64(ByteView bytes);
 std::optional<Bytes> parse_base64(std::string_view text);
-
-// Returns whether `text` is well-formed UTF-8 (no surrogates or overlong forms, at most U+10FFFF).
-bool is_utf8(std::string_view text);
 
 // Appends `text` as a JSON string, quotes included. Bytes that are not UTF-8 become U+FFFD.
 void append_json_string(std::string& out, std::string_view text);

@@ -1,5 +1,5 @@
 #pragma once
-// Counts and lists in messages for people. Pure.
+// Counts, lists and suggestions in messages for people. Pure.
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -13,6 +13,10 @@ std::string counted_with_commas(std::uint64_t count, std::string_view noun,
                                 std::string_view plural = {});
 // Returns "4,001".
 std::string with_commas(std::uint64_t number);
+
+// Counts the insertions, deletions, substitutions and swaps of adjacent bytes that turn one word
+// into the other, ignoring case. The cost is the product of their sizes, so limit what users typed.
+std::size_t edit_distance(std::string_view a, std::string_view b);
 
 // Returns "a, b, c" for a range of strings. Empty strings at the start of the range are skipped.
 template <class Strings>

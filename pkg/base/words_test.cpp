@@ -36,5 +36,12 @@ TEST(Joined, EmptyWords_AreSkippedOnlyAtTheStart) {
   EXPECT_EQ(joined(std::vector<std::string>{"", "a", "", "b"}), "a, , b");
 }
 
+TEST(Words, EditDistance_CountsASwapOnceAndIgnoresCase) {
+  EXPECT_EQ(edit_distance("Topic", "tOPIC"), 0U);
+  EXPECT_EQ(edit_distance("tpoic", "topic"), 1U);
+  EXPECT_EQ(edit_distance("topics", "tropic"), 2U);
+  EXPECT_EQ(edit_distance("", "pub"), 3U);
+}
+
 }  // namespace
 }  // namespace narad

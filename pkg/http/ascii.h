@@ -2,9 +2,9 @@
 // Character helpers for protocol text. They handle ASCII only and ignore the locale.
 #include <string_view>
 
-namespace narad::http {
+#include "pkg/base/text.h"
 
-inline char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c + 32) : c; }
+namespace narad::http {
 
 inline bool equal_ignoring_case(std::string_view a, std::string_view b) {
   if (a.size() != b.size()) return false;

@@ -13,8 +13,7 @@ constexpr std::size_t kValueBytesShown = 40;
 constexpr std::size_t kNameBytesShown = 100;
 
 bool equal_in_any_case(std::string_view a, std::string_view b) {
-  const auto lower = [](char c) { return c >= 'A' && c <= 'Z' ? c - 'A' + 'a' : c; };
-  return std::ranges::equal(a, b, {}, lower, lower);
+  return std::ranges::equal(a, b, {}, to_lower, to_lower);
 }
 
 }  // namespace

@@ -5,6 +5,8 @@
 #include <vector>
 
 #include "pkg/base/text.h"
+#include "pkg/base/text_file.h"
+#include "pkg/base/utf8.h"
 #include "pkg/json/null_handler.h"
 #include "pkg/json/text.h"
 
@@ -13,8 +15,6 @@ namespace {
 
 constexpr std::string_view kSpace = " \t\r\n";
 constexpr std::size_t kNone = std::string_view::npos;
-
-bool is_continuation_byte(char c) { return (static_cast<unsigned char>(c) & 0xC0U) == 0x80U; }
 
 Error error_at(std::string_view text, std::size_t offset, std::string_view cause) {
   return {Errc::invalid_argument, cat(position(text, offset), ": ", cause)};
@@ -33,7 +33,7 @@ std::size_t closing_quote(std::string_view text, std::size_t open) {
 // Appends one space for each character of a comment, and keeps its line breaks.
 void append_blanked(std::string& out, std::string_view comment) {
   for (const char c : comment) {
-    if (!is_continuation_byte(c)) out += c == '\n' || c == '\r' ? c : ' ';
+    if (!continues_character(c)) out += c == '\n' || c == '\r' ? c : ' ';
   }
 }
 
@@ -117,7 +117,7 @@ std::string cause_at(std::string_view text, std::size_t offset) {
     return cat("the '", s.open, "' at ", position(text, s.open_at), " has no closing '", close,
                "'");
   }
-  if (rest.empty()) return "the file is empty; write {} for the defaults";
+  if (rest.empty()) return "the file is empty; write a JSON object into it, such as {}";
   if (rest.starts_with('#')) return "comments start with //, not with #";
   if (rest.starts_with('\'') || rest.starts_with("\u201c") || rest.starts_with("\u201d")) {
     return "strings need plain double quotes";
@@ -198,7 +198,7 @@ std::string position(std::string_view text, std::size_t offset) {
     if (text[i] == '\n' || (text[i] == '\r' && !text.substr(i + 1).starts_with('\n'))) {
       ++line;
       column = 1;
-    } else if (!is_continuation_byte(text[i])) {
+    } else if (!continues_character(text[i])) {
       ++column;
     }
   }
@@ -206,12 +206,7 @@ std::string position(std::string_view text, std::size_t offset) {
 }
 
 Result<std::string> relaxed_to_json(std::string_view text, std::size_t depth_max) {
-  if (text.starts_with("\xFF\xFE") || text.starts_with("\xFE\xFF") ||
-      text.substr(0, 2).find('\0') != kNone) {
-    return error_at(text, 0, "the file is not UTF-8 (it may be UTF-16); save it as UTF-8");
-  }
-  constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-  if (text.starts_with(kByteOrderMark)) text.remove_prefix(kByteOrderMark.size());
+  NARAD_TRY(text, text_of_file(text));
   NARAD_TRY(std::string strict, to_strict(text));
   const Result<void> valid = check(strict, depth_max);
   if (!valid) return explain_with_position(strict, depth_max, valid.error());

@@ -1,6 +1,6 @@
 #pragma once
 // JSON as people write it in configuration files: with // and /* */ comments, trailing commas and a
-// byte order mark. Errors give a line and a column. Pure.
+// byte order mark. Errors give a line and, for UTF-8 text, a column. Pure.
 #include <functional>
 #include <string>
 #include <string_view>

@@ -1,6 +1,7 @@
 #include "pkg/json/text.h"
 
 #include "pkg/base/text.h"
+#include "pkg/base/text_file.h"
 #include "pkg/json/null_handler.h"
 
 namespace narad::json {
@@ -57,6 +58,9 @@ Result<void> check(std::string_view text, std::size_t depth_max) {
   boost::json::basic_parser<NullHandler> parser(options);
   error_code ec;
   std::size_t used = parser.write_some(false, text.data(), text.size(), ec);
+  if (ec && without_byte_order_mark(text).size() != text.size())
+    return bad_input(
+        "it starts with a byte order mark, which JSON forbids; save it as UTF-8 without one");
   if (ec) return explain(ec, text.substr(0, used), depth_max);
   while (used < text.size() && is_space(text[used])) ++used;
   if (used < text.size()) {

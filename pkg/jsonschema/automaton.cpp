@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "pkg/base/text.h"
+#include "pkg/base/utf8.h"
 
 namespace narad::jsonschema {
 namespace {
@@ -19,8 +20,6 @@ constexpr std::size_t kClassesMax = 256;
 constexpr std::size_t kLookAheadsMax = 32;
 // The work that is counted for testing a character outside ASCII.
 constexpr std::uint64_t kClassTestWork = 16;
-
-bool continues_character(char c) { return (static_cast<unsigned char>(c) & 0xC0) == 0x80; }
 
 bool is_word(char c) {
   const auto byte = static_cast<unsigned char>(c);

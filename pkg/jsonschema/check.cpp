@@ -10,6 +10,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/base/utf8.h"
 #include "pkg/jsonschema/compiled.h"
 #include "pkg/jsonschema/equality.h"
 #include "pkg/jsonschema/errors.h"
@@ -20,12 +21,6 @@ namespace {
 
 using json::Kind;
 using json::Value;
-
-std::size_t code_points(std::string_view utf8) {
-  return static_cast<std::size_t>(std::count_if(utf8.begin(), utf8.end(), [](char c) {
-    return (static_cast<unsigned char>(c) & 0xC0) != 0x80;
-  }));
-}
 
 std::uint8_t types_of(Value v, Precision precision) {
   switch (v.kind()) {
@@ -265,7 +260,7 @@ class Machine {
 
   std::size_t length_of(Value v) {
     charge(v.as_string().size() / 256);
-    return code_points(v.as_string());
+    return count_characters(v.as_string());
   }
 
   static bool count_fits(const Op& op, bool least, std::size_t n) {

@@ -8,6 +8,7 @@
 
 #include "pkg/base/shorten.h"
 #include "pkg/base/text.h"
+#include "pkg/base/utf8.h"
 #include "pkg/jsonschema/automaton.h"
 #include "pkg/jsonschema/errors.h"
 
@@ -168,8 +169,10 @@ std::size_t translate_unicode_escape(std::string& out, std::string_view s) {
   std::size_t used = 6;
   if (*c >= 0xD800 && *c < 0xE000) {
     const auto low = s.substr(6).starts_with("\\u") ? hex4(s.substr(8)) : std::nullopt;
-    if (*c >= 0xDC00 || !low || *low < 0xDC00 || *low >= 0xE000) return 0;
-    *c = 0x10000 + ((*c - 0xD800) << 10) + (*low - 0xDC00);
+    const auto pair =
+        join_surrogates(static_cast<char16_t>(*c), static_cast<char16_t>(low.value_or(0)));
+    if (!pair) return 0;
+    *c = *pair;
     used = 12;
   }
   out += code_point(*c);
@@ -306,8 +309,7 @@ std::vector<std::string> characters_of(std::string_view pattern) {
     out.emplace_back(c);
   };
   for (std::size_t i = 0; i < pattern.size();) {
-    const auto c = static_cast<unsigned char>(pattern[i]);
-    const std::size_t n = c < 0xC0 ? 1 : c < 0xE0 ? 2 : c < 0xF0 ? 3 : 4;
+    const std::size_t n = std::max<std::size_t>(1, first_character_size(pattern.substr(i)));
     const std::string_view one = pattern.substr(i, n);
     i += n;
     if (one == "\\" && i < pattern.size()) {

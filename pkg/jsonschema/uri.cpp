@@ -3,17 +3,10 @@
 #include <algorithm>
 
 #include "pkg/base/text.h"
+#include "pkg/base/url.h"
 
 namespace narad::jsonschema {
 namespace {
-
-bool is_scheme(std::string_view s) {
-  if (s.empty()) return false;
-  const auto letter = [](char c) { return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z'); };
-  return letter(s[0]) && std::all_of(s.begin(), s.end(), [&](char c) {
-           return letter(c) || (c >= '0' && c <= '9') || c == '+' || c == '-' || c == '.';
-         });
-}
 
 bool is_uri_character(char c) {
   const auto u = static_cast<unsigned char>(c);
@@ -49,31 +42,14 @@ std::string remove_dot_segments(std::string_view path) {
 
 std::optional<Uri> Uri::parse(std::string_view text) {
   if (!std::all_of(text.begin(), text.end(), is_uri_character)) return std::nullopt;
+  if (std::ranges::count(text, '#') > 1) return std::nullopt;
+  const Url parts = split_url(text);
   Uri uri;
-  if (const std::size_t hash = text.find('#'); hash != std::string_view::npos) {
-    uri.fragment.emplace(text.substr(hash + 1));
-    if (uri.fragment->find('#') != std::string::npos) return std::nullopt;
-    text = text.substr(0, hash);
-  }
-  if (const std::size_t mark = text.find('?'); mark != std::string_view::npos) {
-    uri.query.emplace(text.substr(mark + 1));
-    text = text.substr(0, mark);
-  }
-  const std::size_t colon = text.find(':');
-  if (colon != std::string_view::npos && is_scheme(text.substr(0, colon))) {
-    std::string scheme(text.substr(0, colon));
-    std::transform(scheme.begin(), scheme.end(), scheme.begin(), [](char c) {
-      return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-    });
-    uri.scheme = std::move(scheme);
-    text = text.substr(colon + 1);
-  }
-  if (text.starts_with("//")) {
-    const std::size_t end = std::min(text.find('/', 2), text.size());
-    uri.authority.emplace(text.substr(2, end - 2));
-    text = text.substr(end);
-  }
-  uri.path = text;
+  if (!parts.scheme.empty()) uri.scheme = lower_case(parts.scheme);
+  uri.authority = parts.authority;
+  uri.path = parts.path;
+  uri.query = parts.query;
+  uri.fragment = parts.fragment;
   return uri;
 }
 

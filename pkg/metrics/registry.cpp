@@ -6,6 +6,7 @@
 
 #include "pkg/base/assert.h"
 #include "pkg/base/text.h"
+#include "pkg/base/utf8.h"
 
 namespace narad::metrics {
 namespace {
@@ -21,12 +22,10 @@ bool valid_name(std::string_view name) {
 // Prometheus discards a whole scrape for one label value that is not UTF-8. A single replacement
 // character would give two series the same labels, so each invalid byte is written in hexadecimal.
 std::string with_invalid_bytes_in_hex(std::string_view text) {
-  constexpr std::size_t kSequenceBytesMax = 4;
   std::string out;
   while (!text.empty()) {
-    std::size_t bytes = 1;
-    while (bytes <= kSequenceBytesMax && !is_utf8(text.substr(0, bytes))) ++bytes;
-    const bool valid = bytes <= kSequenceBytesMax;
+    const std::size_t bytes = first_character_size(text);
+    const bool valid = bytes > 0;
     const std::string_view first = text.substr(0, valid ? bytes : 1);
     out += valid ? std::string(first) : "\\x" + to_hex(as_bytes(first));
     text.remove_prefix(first.size());

@@ -4,6 +4,7 @@
 
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/text_file.h"
 #include "pkg/http/ascii.h"
 
 namespace narad::objstore {
@@ -45,7 +46,7 @@ Result<void> check_credentials(const Credentials& credentials) {
 }
 
 Result<Credentials> parse_credentials(std::string_view text, std::string_view profile) {
-  if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);  // a byte order mark
+  NARAD_TRY(text, text_of_file(text));
   Credentials credentials;
   bool found = false;
   bool inside = false;

@@ -4,6 +4,7 @@
 
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/url.h"
 #include "pkg/http/ascii.h"
 #include "pkg/objstore/credentials.h"
 #include "pkg/objstore/keys.h"
@@ -14,7 +15,7 @@ namespace {
 // Returns whether `text` is not empty, and has only ASCII letters, digits and `others`.
 bool is_name_with(std::string_view text, std::string_view others) {
   return !text.empty() && std::ranges::all_of(text, [&](char c) {
-    const char lower = http::to_lower(c);
+    const char lower = to_lower(c);
     return (lower >= 'a' && lower <= 'z') || (c >= '0' && c <= '9') ||
            others.find(c) != std::string_view::npos;
   });
@@ -22,7 +23,7 @@ bool is_name_with(std::string_view text, std::string_view others) {
 
 bool fits_a_host_name(std::string_view bucket) {
   return bucket.size() <= 63 && is_name_with(bucket, ".-") &&
-         std::ranges::all_of(bucket, [](char c) { return c == http::to_lower(c); });
+         std::ranges::all_of(bucket, [](char c) { return c == to_lower(c); });
 }
 
 bool is_ip_literal(std::string_view host) {
@@ -38,32 +39,26 @@ std::string_view without_final_slashes(std::string_view text) {
 // Sets the target's scheme, host and port. The errors do not quote the URL, which may hold a
 // password.
 Result<void> parse_endpoint_url(std::string_view url, S3Target& target) {
-  target.tls = url.starts_with("https://");
-  if (!target.tls && !url.starts_with("http://")) {
+  const Url parts = split_url(url);
+  target.tls = parts.scheme == "https";
+  if (!parts.authority || (!target.tls && parts.scheme != "http")) {
     return bad_input("the store's endpoint has no scheme: begin it with https:// or http://");
   }
-  std::string_view host = without_final_slashes(url.substr(url.find("//") + 2));
-  if (host.find_first_of("/?#@") != std::string_view::npos) {
+  if (parts.has_login || !without_final_slashes(parts.rest).empty()) {
     return bad_input(
         "the store's endpoint has a path or a user name: give only the scheme, host and port, "
         "and name the bucket in s3://bucket/prefix");
   }
-  target.port = target.tls ? 443 : 80;
-  if (const std::size_t colon = host.rfind(':');
-      colon != std::string_view::npos && !host.ends_with(']')) {
-    target.port = parse_number<std::uint16_t>(host.substr(colon + 1)).value_or(0);
-    if (target.port == 0)
-      return bad_input("the port of the store's endpoint must be a number from 1 to 65535");
-    host = host.substr(0, colon);
-  }
-  const bool bracketed = host.starts_with('[') && host.ends_with(']');
-  if (bracketed) host = host.substr(1, host.size() - 2);
-  if (!is_name_with(host, bracketed ? ":." : ".-_")) {
+  target.port =
+      parse_number<std::uint16_t>(parts.port.value_or(target.tls ? "443" : "80")).value_or(0);
+  if (target.port == 0)
+    return bad_input("the port of the store's endpoint must be a number from 1 to 65535");
+  if (!is_name_with(parts.host, parts.authority->starts_with('[') ? ":." : ".-_")) {
     return bad_input(
         "the store's endpoint has no valid host: use a name, an IPv4 address, or an IPv6 address "
         "in brackets");
   }
-  target.host = host;
+  target.host = parts.host;
   return ok();
 }
 

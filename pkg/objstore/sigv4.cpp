@@ -30,8 +30,7 @@ std::string append_canonical_headers(std::string& out, const Pairs& headers) {
   for (const auto& header : headers) sorted.push_back(&header);
   std::ranges::sort(sorted, [](const auto* a, const auto* b) {
     if (http::equal_ignoring_case(a->first, b->first)) return a < b;
-    return std::ranges::lexicographical_compare(a->first, b->first, {}, http::to_lower,
-                                                http::to_lower);
+    return std::ranges::lexicographical_compare(a->first, b->first, {}, to_lower, to_lower);
   });
   std::string names;
   names.reserve(128);
@@ -41,7 +40,7 @@ std::string append_canonical_headers(std::string& out, const Pairs& headers) {
       out.back() = ',';
     } else {
       if (i > 0) names += ';';
-      std::ranges::transform(name, std::back_inserter(names), http::to_lower);
+      std::ranges::transform(name, std::back_inserter(names), to_lower);
       out.append(names, names.size() - name.size()) += ':';
     }
     append_squeezed(out, value);

@@ -8,6 +8,7 @@
 #include "cmd/narad/common/file.h"
 #include "cmd/narad/common/terminal.h"
 #include "pkg/base/text.h"
+#include "pkg/base/text_file.h"
 #include "pkg/client/server_url.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/fields.h"
@@ -87,7 +88,9 @@ Result<ContextStore> load_contexts(const std::string& path) {
     if (why == ENOENT || why == ENOTDIR) return ContextStore{};
     return text.error();
   }
-  auto store = decode_contexts(std::move(text).value());
+  const auto decoded = text_of_file(text.value());
+  if (!decoded) return decoded.error().with_context(path);
+  auto store = decode_contexts(std::string(decoded.value()));
   if (!store) return store.error().with_context(path);
   return store;
 }
@@ -128,7 +131,10 @@ Connection resolve_connection(const Arguments& args, const std::string& password
   const std::string address =
       pick(args.text("server"), "NARAD_ADDR", stored.server, kDefaultServer);
   for (std::string_view rest = address;; rest.remove_prefix(rest.find(',') + 1)) {
-    c.listed.emplace_back(rest.substr(0, rest.find(',')));
+    std::string_view server = rest.substr(0, rest.find(','));
+    while (server.starts_with(' ')) server.remove_prefix(1);
+    while (server.ends_with(' ')) server.remove_suffix(1);
+    c.listed.emplace_back(server);
     if (rest.find(',') == rest.npos) break;
   }
   c.server = c.listed.front();

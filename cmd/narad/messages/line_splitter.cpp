@@ -3,13 +3,12 @@
 #include <algorithm>
 
 #include "pkg/base/text.h"
+#include "pkg/base/text_file.h"
 
 namespace narad::cli {
 namespace {
 
 using namespace std::string_view_literals;
-
-constexpr std::string_view kUtf8Mark = "\xef\xbb\xbf";
 
 // In these encodings a newline has several bytes, so splitting at LF would damage every message.
 bool has_wide_mark(std::string_view text) {
@@ -33,7 +32,7 @@ Result<std::optional<Line>> LineSplitter::next() {
       return Error(Errc::invalid_argument,
                    "the input is UTF-16 or UTF-32; convert it to UTF-8, for example with iconv");
     }
-    if (lines_ == 0 && text.starts_with(kUtf8Mark)) text.remove_prefix(kUtf8Mark.size());
+    if (lines_ == 0) text = without_byte_order_mark(text);
     if (text.ends_with('\r')) text.remove_suffix(1);
     if (text.size() > line_bytes_max_) {
       return Error(Errc::too_large, cat("line ", lines_ + 1, " is longer than ", line_bytes_max_,

@@ -1,37 +1,14 @@
 #include "cmd/narad/parsing/suggest.h"
 
-#include <algorithm>
-#include <vector>
+#include <utility>
 
 #include "pkg/base/text.h"
-#include "pkg/http/ascii.h"
+#include "pkg/base/words.h"
 
 namespace narad::cli {
 namespace {
 
 constexpr std::size_t kWordBytesMax = 64;
-
-// Counts insertions, deletions, substitutions and swaps of adjacent characters, ignoring case.
-std::size_t edit_distance(std::string_view a, std::string_view b) {
-  const auto same = [&](std::size_t i, std::size_t j) {
-    return http::to_lower(a[i - 1]) == http::to_lower(b[j - 1]);
-  };
-  std::vector d(a.size() + 1, std::vector<std::size_t>(b.size() + 1));
-  for (std::size_t i = 0; i <= a.size(); ++i) {
-    for (std::size_t j = 0; j <= b.size(); ++j) {
-      if (i == 0 || j == 0) {
-        d[i][j] = i + j;
-        continue;
-      }
-      d[i][j] =
-          std::min({d[i - 1][j] + 1, d[i][j - 1] + 1, d[i - 1][j - 1] + (same(i, j) ? 0 : 1)});
-      if (i > 1 && j > 1 && same(i, j - 1) && same(i - 1, j)) {
-        d[i][j] = std::min(d[i][j], d[i - 2][j - 2] + 1);
-      }
-    }
-  }
-  return d[a.size()][b.size()];
-}
 
 // Words that other tools use for one of our commands.
 constexpr std::pair<std::string_view, std::string_view> kSynonyms[] = {

@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include "internal/core/config/names.h"
 #include "internal/core/config/retired_settings.h"
 #include "pkg/base/text.h"
 #include "pkg/json/relaxed.h"

@@ -7,7 +7,6 @@
 
 #include "cmd/narad/common/view_parts.h"
 #include "internal/core/config/config.h"
-#include "internal/core/config/names.h"
 #include "internal/core/config/retired_settings.h"
 #include "pkg/base/ip_address.h"
 #include "pkg/base/text.h"

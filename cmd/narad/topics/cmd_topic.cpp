@@ -17,6 +17,7 @@
 #include "internal/core/model/topics/topic.h"
 #include "pkg/base/text.h"
 #include "pkg/http/query.h"
+#include "pkg/json/relaxed.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
@@ -43,12 +44,12 @@ Result<std::string> read_schema(const Session& s) {
   } else if (text.starts_with('@')) {
     NARAD_TRY(text, read_whole(text.substr(1), client::kMessageBytesMax));
   }
-  if (text.starts_with("\xef\xbb\xbf")) text.erase(0, 3);
-  if (auto valid = json::check(text, json::kPayloadDepthMax); !valid) {
-    return refuse(cat("--schema is not valid JSON: ", valid.error().text(),
+  const Result<std::string> strict = json::relaxed_to_json(text, json::kPayloadDepthMax);
+  if (!strict) {
+    return refuse(cat("--schema is not valid JSON: ", strict.error().text(),
                       "; give a JSON Schema, @FILE, or - for standard input"));
   }
-  return json::compact(text).value_or(text);
+  return json::compact(strict.value()).value_or(strict.value());
 }
 
 Result<void> check_delay_flag(const Arguments& args) {
@@ -331,8 +332,15 @@ Task<Result<int>> remove_topic(Session& s) {
     std::string answer = s.terminal.read_line();
     if (answer != "y" && answer != "Y" && answer != "yes") co_return refuse("aborted");
   }
-  NARAD_CO_TRY(co_await consent.call(client::kNoContent, Method::delete_, topic_path(name)));
+  NARAD_CO_TRY(const client::Answer deleted,
+               co_await consent.call(client::kNoContent, Method::delete_, topic_path(name)));
   s.terminal.out(cat("deleted ", name, "\n"));
+  if (!deleted.unconfirmed_nodes.empty()) {
+    print_err(s.terminal,
+              cat("warning: these nodes did not confirm the deletion, and may accept and then "
+                  "discard messages for this name until they reach the leader again: ",
+                  printable(deleted.unconfirmed_nodes, false), "\n"));
+  }
   co_return 0;
 }
 

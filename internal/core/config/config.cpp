@@ -11,6 +11,7 @@
 #include "internal/core/config/retired_settings.h"
 #include "internal/core/config/validate.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/text_file.h"
 #include "pkg/base/words.h"
 #include "pkg/json/relaxed.h"
 #include "pkg/json/text.h"
@@ -622,14 +623,14 @@ class Loader {
 }  // namespace
 
 Result<std::string> secret_in(std::string_view content, std::string_view file) {
-  if (content.starts_with("\xEF\xBB\xBF")) content.remove_prefix(3);
+  content = without_byte_order_mark(content);
   // Spaces on the line are part of the secret. Blank lines after it are ignored.
   const std::string_view line = content.substr(0, content.find_first_of("\r\n"));
   const bool more = content.find_first_not_of(" \t\r\n", line.size()) != std::string_view::npos;
   if (line.empty() && !more) return Error(Errc::invalid_argument, cat(file, " is empty"));
   if (more || line.find('\0') != std::string_view::npos) {
     return Error(Errc::invalid_argument,
-                 cat(file, " must hold one line of UTF-8 text, and nothing else"));
+                 cat(file, " must hold one line of UTF-8 text (not UTF-16), and nothing else"));
   }
   return std::string(line);
 }

@@ -4,34 +4,21 @@
 
 #include "internal/core/config/config.h"
 #include "internal/core/config/retired_settings.h"
+#include "pkg/base/text.h"
+#include "pkg/base/words.h"
 
 namespace narad {
 namespace {
-
-std::size_t edit_distance(std::string_view a, std::string_view b) {
-  std::vector<std::size_t> row(b.size() + 1);
-  for (std::size_t j = 0; j <= b.size(); ++j) row[j] = j;
-  for (std::size_t i = 1; i <= a.size(); ++i) {
-    std::size_t corner = row[0];
-    row[0] = i;
-    for (std::size_t j = 1; j <= b.size(); ++j) {
-      const std::size_t above = row[j];
-      row[j] = std::min({above + 1, row[j - 1] + 1, corner + (a[i - 1] == b[j - 1] ? 0 : 1)});
-      corner = above;
-    }
-  }
-  return row[b.size()];
-}
 
 // Returns the candidate that is nearest to `name`, or an empty string if none is likely to be
 // meant.
 std::string nearest(std::string_view name, const std::vector<std::string>& candidates) {
   constexpr std::size_t kNameBytesMax = 80;
-  const std::string wanted = lower_case(name.substr(0, kNameBytesMax));
+  const std::string_view wanted = name.substr(0, kNameBytesMax);
   std::string best;
   std::size_t best_distance = std::min<std::size_t>(4, wanted.size() / 2 + 1);
   for (const std::string& candidate : candidates) {
-    const std::size_t distance = edit_distance(lower_case(candidate), wanted);
+    const std::size_t distance = edit_distance(candidate, wanted);
     if (distance < best_distance) {
       best_distance = distance;
       best = candidate;
@@ -46,14 +33,6 @@ std::string last_part(std::string_view path) {
 }
 
 }  // namespace
-
-std::string lower_case(std::string_view text) {
-  std::string out(text);
-  for (char& c : out) {
-    if (c >= 'A' && c <= 'Z') c = static_cast<char>(c - 'A' + 'a');
-  }
-  return out;
-}
 
 std::string suggest_key(std::string_view unknown) {
   std::vector<std::string> names;

@@ -1,14 +1,11 @@
 #pragma once
-// Compares the names of settings and variables, and suggests the nearest one for a misspelled name.
+// Suggests the nearest setting or variable for a misspelled name.
 #include <map>
 #include <string>
 #include <string_view>
 #include <vector>
 
 namespace narad {
-
-// Converts ASCII letters to lower case.
-std::string lower_case(std::string_view text);
 
 // Returns a text such as ` (did you mean "http.addr"?)`, or an empty string if no key is similar.
 std::string suggest_key(std::string_view unknown);

@@ -5,7 +5,6 @@
 #include <utility>
 #include <vector>
 
-#include "internal/core/config/names.h"
 #include "pkg/base/text.h"
 
 namespace narad {

@@ -8,6 +8,7 @@
 #include "internal/core/model/topics/topic.h"
 #include "pkg/base/ip_address.h"
 #include "pkg/base/text.h"
+#include "pkg/base/url.h"
 #include "pkg/base/words.h"
 
 namespace narad {
@@ -19,11 +20,7 @@ constexpr std::int64_t kYearMillis = 31'536'000'000;
 
 // As a browser sends it in the Origin header.
 bool is_origin(std::string_view text) {
-  const std::size_t scheme_end = text.find("://");
-  if (scheme_end == 0 || scheme_end == text.npos) return false;
-  const std::string_view host = text.substr(scheme_end + 3);
-  return !host.empty() && text.find_first_of("*?#@, \t") == text.npos &&
-         host.find('/') == host.npos;
+  return split_url(text).is_origin() && text.find_first_of("*, \t") == text.npos;
 }
 
 bool blank(std::string_view text) {

@@ -16,9 +16,7 @@ constexpr std::string_view kTraceField = "traceparent";
 // Returns the rest of `name` in lower case, if it begins with `prefix`.
 std::optional<std::string> name_after(std::string_view prefix, std::string_view name) {
   if (!http::equal_ignoring_case(name.substr(0, prefix.size()), prefix)) return std::nullopt;
-  std::string rest(name.substr(prefix.size()));
-  for (char& c : rest) c = c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c;
-  return rest;
+  return lower_case(name.substr(prefix.size()));
 }
 
 Result<MessageHeaders> checked_headers(MessageHeaders headers,

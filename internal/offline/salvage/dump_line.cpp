@@ -5,6 +5,7 @@
 #include "internal/offline/salvage/ndjson.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
+#include "pkg/base/utf8.h"
 #include "pkg/json/text.h"
 
 namespace narad::salvage {
@@ -67,7 +68,8 @@ DumpLine& DumpLine::message(std::string_view key, std::string_view payload) {
   }
   std::size_t shown = std::min(payload.size(), kPreviewBytes);
   // Do not end inside a UTF-8 sequence, which has at most three continuation bytes.
-  for (int n = 0; n < 3 && shown < payload.size() && (payload[shown] & 0xc0) == 0x80; ++n) --shown;
+  for (int n = 0; n < 3 && shown < payload.size() && continues_character(payload[shown]); ++n)
+    --shown;
   append_text("value", payload.substr(0, shown));
   if (shown < payload.size()) text_ += "...";
   return *this;

@@ -6,12 +6,11 @@
 #include <vector>
 
 #include "pkg/base/text.h"
+#include "pkg/base/text_file.h"
 #include "pkg/json/relaxed.h"
 
 namespace narad::plans {
 namespace {
-
-using namespace std::string_view_literals;
 
 constexpr std::size_t kNone = std::string_view::npos;
 constexpr std::size_t kDepthMax = 16;
@@ -19,8 +18,6 @@ constexpr std::size_t kDepthMax = 16;
 constexpr std::size_t kValuesMax = 24 * kFileEntriesMax;
 constexpr std::size_t kObjectsMax = 16;
 
-constexpr std::string_view kByteOrderMark = "\xEF\xBB\xBF";
-constexpr std::string_view kNoBreakSpace = "\xC2\xA0";
 constexpr std::string_view kCurrentHeading = "Current partition replica assignment";
 constexpr std::string_view kProposedHeading = "Proposed partition reassignment configuration";
 constexpr std::string_view kRollbackHint = "option during rollback";
@@ -30,81 +27,8 @@ Error error_at(std::string_view text, std::size_t offset, std::string_view cause
   return {Errc::invalid_argument, cat("line ", line, ": ", cause)};
 }
 
-// ---- encodings
-
-struct Encoding {
-  std::size_t unit_bytes = 1;
-  bool big_endian = false;
-};
-
-// Without a byte order mark, the zero bytes of the first character, which is ASCII, tell the
-// encoding.
-Encoding encoding_of(std::string_view bytes) {
-  if (bytes.size() < 2) return {};
-  if (bytes.starts_with("\0\0"sv)) return {4, true};
-  if (bytes.starts_with("\xFE\xFF") || bytes[0] == '\0') return {2, true};
-  if (!bytes.starts_with("\xFF\xFE") && bytes[1] != '\0') return {};
-  return {bytes.substr(2).starts_with("\0\0"sv) ? 4U : 2U, false};
-}
-
-void append_utf8(std::string& out, std::uint32_t code) {
-  if (code < 0x80) {
-    out += static_cast<char>(code);
-    return;
-  }
-  const int following = code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  out += static_cast<char>((0xFF80U >> following) | (code >> (6 * following)));
-  for (int i = following - 1; i >= 0; --i) {
-    out += static_cast<char>(0x80U | ((code >> (6 * i)) & 0x3FU));
-  }
-}
-
-Result<std::string> to_utf8(std::string_view bytes, Encoding encoding) {
-  const std::size_t width = encoding.unit_bytes;
-  const auto unit_at = [&](std::size_t at) {
-    std::uint32_t unit = 0;
-    for (std::size_t i = 0; i < width && at + width <= bytes.size(); ++i) {
-      const char byte = bytes[at + (encoding.big_endian ? i : width - 1 - i)];
-      unit = (unit << 8U) | static_cast<unsigned char>(byte);
-    }
-    return unit;
-  };
-  std::string out;
-  out.reserve(bytes.size() / width);
-  for (std::size_t at = 0; at < bytes.size(); at += width) {
-    std::uint32_t code = unit_at(at);
-    if (width == 2 && code >> 10U == 0x36 && unit_at(at + 2) >> 10U == 0x37) {  // a surrogate pair
-      at += 2;
-      code = 0x10000 + ((code & 0x3FFU) << 10U) + (unit_at(at) & 0x3FFU);
-    }
-    if (code == 0 || code > 0x10FFFF || (code >= 0xD800 && code < 0xE000)) {
-      return error_at(out, out.size(),
-                      cat("the file starts like UTF-", 8 * width,
-                          " text but is not valid here; save it as UTF-8"));
-    }
-    append_utf8(out, code);
-  }
-  return out;
-}
-
-// Returns UTF-8 text without a byte order mark, in which every line ends with LF or CR LF.
-Result<std::string> decode(std::string text) {
-  if (const Encoding encoding = encoding_of(text); encoding.unit_bytes > 1) {
-    NARAD_TRY(text, to_utf8(text, encoding));
-  }
-  std::size_t marks = 0;
-  while (std::string_view(text).substr(marks).starts_with(kByteOrderMark)) marks += 3;
-  text.erase(0, marks);
-  for (std::size_t at = text.find('\r'); at != kNone; at = text.find('\r', at + 1)) {
-    if (text[at + 1] != '\n') text[at] = '\n';
-  }
-  return text;
-}
-
-// ---- objects
-
 std::size_t end_of_line(std::string_view text, std::size_t at) {
-  return std::min(text.find('\n', at), text.size());
+  return std::min(text.find_first_of("\r\n", at), text.size());
 }
 
 std::size_t end_of_block_comment(std::string_view text, std::size_t at) {
@@ -121,7 +45,7 @@ std::size_t end_of_string(std::string_view text, std::size_t open) {
 }
 
 // Returns the end of the object that opens at `at`, or the end of the text if it is not closed.
-// Replaces what json::parse_relaxed() does not accept, # comments and no-break spaces, with spaces.
+// Replaces # comments with spaces, because json::parse_relaxed() does not accept them.
 Result<std::size_t> scan_object(std::string& text, std::size_t at) {
   std::size_t depth = 0, entries = 0, values = 0;
   while (at < text.size()) {
@@ -137,8 +61,8 @@ Result<std::size_t> scan_object(std::string& text, std::size_t at) {
       next = end_of_line(text, at);
     } else if (c == '/' && text[next] == '*') {
       next = end_of_block_comment(text, at);
-    } else if (c == '#' || (c == kNoBreakSpace[0] && text[next] == kNoBreakSpace[1])) {
-      next = c == '#' ? end_of_line(text, at) : at + 2;
+    } else if (c == '#') {
+      next = end_of_line(text, at);
       std::fill_n(text.data() + at, next - at, ' ');
     }
     if ((c == ',' || c == '[' || c == '{') && ++values > kValuesMax) {
@@ -160,7 +84,7 @@ struct Object {
 // The top level of a file: JSON objects, and the lines around them.
 struct Outline {
   std::vector<Object> objects;
-  std::size_t other_text = kNone;  // the first line that is not a comment, heading or code fence
+  std::size_t other_text = kNone;  // the first line that is not a comment or a heading
   bool for_rollback = false;       // the output of --execute, which prints the old assignment
 };
 
@@ -178,7 +102,7 @@ std::size_t read_line(std::string_view text, std::size_t at, Heading& heading, O
     return comment || open == kNone ? end : at + open;
   }
   if (line.find(kRollbackHint) != kNone) outline.for_rollback = true;
-  if (!comment && !line.starts_with("```")) outline.other_text = std::min(outline.other_text, at);
+  if (!comment) outline.other_text = std::min(outline.other_text, at);
   return end;
 }
 
@@ -195,8 +119,6 @@ Result<Outline> outline_of(std::string& text) {
       at = end;
     } else if (rest.starts_with("/*")) {
       at = end_of_block_comment(text, at);
-    } else if (rest.starts_with(kNoBreakSpace)) {
-      at += kNoBreakSpace.size();
     } else {
       at = read_line(text, at, heading, outline);
     }
@@ -246,7 +168,8 @@ Error too_many_entries() {
 
 Result<FileJson> find_json(std::string bytes) {
   if (bytes.size() > kFileBytesMax) return too_many_bytes();
-  NARAD_TRY(std::string text, decode(std::move(bytes)));
+  NARAD_TRY(const std::string_view decoded, text_of_file(bytes));
+  std::string text = std::move(bytes.erase(0, bytes.size() - decoded.size()));
   NARAD_TRY(const Outline outline, outline_of(text));
   if (outline.objects.empty()) {
     if (outline.other_text == kNone) return Error(Errc::invalid_argument, "the file has no plan");

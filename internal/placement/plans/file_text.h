@@ -1,6 +1,6 @@
 #pragma once
-// Finds the JSON in a plan file as people have it: in UTF-8, UTF-16 or UTF-32, with any line
-// endings, and possibly inside the pasted output of kafka-reassign-partitions.sh. Pure.
+// Finds the JSON in a plan file, which may be the pasted output of kafka-reassign-partitions.sh.
+// Pure.
 #include <cstddef>
 #include <optional>
 #include <string>

@@ -31,7 +31,7 @@ constexpr std::string_view kAnyDisk = "any";
 bool means_any_disk(std::string_view text) {
   while (text.starts_with(' ')) text.remove_prefix(1);
   while (text.ends_with(' ')) text.remove_suffix(1);
-  return std::ranges::equal(text, kAnyDisk, [](char c, char lower) { return (c | 0x20) == lower; });
+  return lower_case(text) == kAnyDisk;
 }
 
 // Reads the values of one document, and names the position and the entry in every error.

@@ -98,21 +98,13 @@ TEST(PlanFile, EveryWayOfSavingIt_GivesTheSamePlan) {
   const std::string crlf = replaced(kKafka, "\n", "\r\n");
   const Names variants = {
       "\xEF\xBB\xBF" + crlf,
-      replaced(kKafka, "\n", "\r"),
-      "\xFF\xFE" + widened(crlf, 0, 1),
-      "\xFE\xFF" + widened(kKafka, 1, 0),
-      widened(kKafka, 0, 1),
-      widened(kKafka, 1, 0),
-      widened(kKafka, 0, 3),
-      widened(kKafka, 3, 0),
-      widened("// ", 0, 1) + "\x3D\xD8\x01\xDE\xAC\x20" + widened("\n" + kKafka, 0, 1),
+      replaced("// caf\u00e9\n" + kKafka, "\n", "\r"),
+      kKafka.substr(0, kKafka.size() - 1),
       "// {\"old\": 1}\n/* { */ # {\n" + replaced(kKafka, "1,\n", "1, // }\n /* } */ # }\n") +
           "// end",
       replaced(replaced(kKafka, "]}\n", "],},\n"), "4]", "4,]"),
       replaced(replaced(kKafka, ": 3,", ": \"3\","), "[1, 2,", "[\"1\", 2.0,"),
-      replaced(kKafka, "  ", "\xC2\xA0 "),
       replaced(kKafka, "\"any\"", "\" Any \""),
-      "```json\n" + kKafka + "```\n",
   };
   for (const std::string& text : variants) {
     EXPECT_EQ(write_plan_file(parsed(text)), write_plan_file(parsed(kKafka))) << text;
@@ -155,7 +147,12 @@ TEST(PlanFile, AMistake_IsNamedWithItsPosition) {
       {cat(kCurrent, kProposed, "\n  {\"version\": 1 \"x\"}"),
        "line 5, column 17: expected a comma"},
       {kKafka.substr(0, kKafka.size() - 2), "has no closing '}'"},
-      {std::string("{\0\x00\xD8}\0", 6), "starts like UTF-16"},
+      {"\xFF\xFE" + widened(kKafka, 0, 1), "line 1: this is not UTF-8 text"},
+      {widened(kKafka, 1, 0), "line 1: this is not UTF-8 text"},
+      {widened(kKafka, 0, 3), "line 1: this is not UTF-8 text"},
+      {kKafka + "// caf\xE9", "line 8: this is not UTF-8 text"},
+      {replaced(kKafka, "  ", "\xC2\xA0 "), "line 2, column 1: this character is not allowed"},
+      {"```json\n" + kKafka + "```\n", "line 1: expected JSON that starts with '{'; remove this"},
       {R"({"version": 2, "moves": []})", R"(line 1, column 13: "version" must be 1)"},
       {R"({"topics": []})", "plan generate --topics-file"},
       {with_entries("3"), "line 2, column 1: entry 1: expected an object, not a number"},

@@ -24,8 +24,6 @@ bool is_header_name_character(char c) {
          std::string_view("!#$%&'*+-.^_`|~").find(c) != std::string_view::npos;
 }
 
-char lower_case(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
 Result<void> check_header(const MessageHeader& header) {
   if (header.name.empty() || header.name.size() > kHeaderNameBytesMax) {
     return bad_input(cat("a header name must have 1 to ", kHeaderNameBytesMax, " bytes"));
@@ -214,7 +212,7 @@ std::string_view header_value(std::string_view encoded, std::string_view name) {
     const std::string_view found = as_chars(in.bytes(in.varint()));
     (void)in.u8();
     const std::string_view value = as_chars(in.bytes(in.varint()));
-    if (in.ok() && std::ranges::equal(found, name, {}, lower_case, lower_case)) return value;
+    if (in.ok() && std::ranges::equal(found, name, {}, to_lower, to_lower)) return value;
   }
   return {};
 }

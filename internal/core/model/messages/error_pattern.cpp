@@ -92,8 +92,7 @@ bool has_only(std::string_view text, std::string_view characters) {
 
 // Only the last part of a name such as "status_code" counts.
 bool is_label(std::string_view word, std::span<const std::string_view> labels) {
-  std::string name(word.substr(word.find_last_of("_-") + 1));
-  for (char& c : name) c = is_capital(c) ? static_cast<char>(c - 'A' + 'a') : c;
+  const std::string name = lower_case(word.substr(word.find_last_of("_-") + 1));
   return std::ranges::count(labels, name) > 0;
 }
 

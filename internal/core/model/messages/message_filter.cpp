@@ -9,6 +9,7 @@
 #include "internal/core/model/messages/message.h"
 #include "pkg/base/bytes.h"
 #include "pkg/base/checksum.h"
+#include "pkg/base/utf8.h"
 
 namespace narad {
 namespace {
@@ -27,20 +28,13 @@ std::optional<DeadLetterOrigin> last_origin(const StoredRecord& record) {
 }
 
 // Returns the code unit of an escape such as \u00fc at the start of `text`.
-std::optional<char32_t> escaped_unit(std::string_view text) {
+std::optional<char16_t> escaped_unit(std::string_view text) {
   constexpr std::size_t kEscapeBytes = 6;
   if (!text.starts_with("\\u") || text.size() < kEscapeBytes) return std::nullopt;
   std::uint16_t unit = 0;
   const char* const end = text.data() + kEscapeBytes;
-  return std::from_chars(&text[2], end, unit, 16).ptr == end ? std::optional<char32_t>(unit)
+  return std::from_chars(&text[2], end, unit, 16).ptr == end ? std::optional<char16_t>(unit)
                                                              : std::nullopt;
-}
-
-void append_character(std::string& out, char32_t code) {
-  const unsigned more = code < 0x80 ? 0 : code < 0x800 ? 1 : code < 0x10000 ? 2 : 3;
-  out += static_cast<char>(more == 0 ? code : (0xff80U >> more) | (code >> (6 * more)));
-  for (unsigned left = more; left-- > 0;)
-    out += static_cast<char>(0x80U | ((code >> (6 * left)) & 0x3fU));
 }
 
 // Replaces the escapes of JSON strings. The payload need not be JSON, so anything else stays.
@@ -51,12 +45,11 @@ std::string without_escapes(std::string_view text) {
        at = text.find('\\')) {
     out += text.substr(0, at);
     text.remove_prefix(at);
-    if (const std::optional<char32_t> unit = escaped_unit(text)) {
+    if (const std::optional<char16_t> unit = escaped_unit(text)) {
       text.remove_prefix(6);
-      const char32_t low = escaped_unit(text).value_or(0);
-      const bool is_pair = (*unit & 0xfc00U) == 0xd800 && (low & 0xfc00U) == 0xdc00;
-      if (is_pair) text.remove_prefix(6);
-      append_character(out, is_pair ? 0x10000 + ((*unit & 0x3ffU) << 10U) + (low & 0x3ffU) : *unit);
+      const auto pair = join_surrogates(*unit, escaped_unit(text).value_or(0));
+      if (pair) text.remove_prefix(6);
+      append_utf8(out, pair.value_or(*unit));
     } else {
       const std::size_t known = kLetters.find(text[1]);
       out += known == text.npos ? '\\' : kMeanings[known];
