@@ -7,6 +7,7 @@
 #include "cmd/narad/work/job_description.h"
 #include "pkg/async/stream_io.h"
 #include "pkg/base/text.h"
+#include "pkg/base/url.h"
 #include "pkg/client/server_url.h"
 #include "pkg/http/client.h"
 
@@ -104,11 +105,11 @@ class PostRunner final : public JobRunner {
 Result<std::unique_ptr<JobRunner>> make_post_runner(Env& env, const ErrorOutput& output,
                                                     std::string_view url,
                                                     std::string content_type) {
-  constexpr std::string_view kScheme = "http://";
-  const std::size_t path = std::min(url.find_first_of("/?", kScheme.size()), url.size());
-  const auto server = client::parse_server_url(url.substr(0, path));
-  if (!url.starts_with(kScheme) || !server || !std::ranges::all_of(url, is_visible_ascii) ||
-      url.find('#') != url.npos) {
+  const Url parts = split_url(url);
+  const std::string_view target = parts.rest;
+  const auto server = client::parse_server_url(url.substr(0, url.size() - target.size()));
+  if (parts.scheme != "http" || !parts.authority || !server || parts.fragment ||
+      !std::ranges::all_of(url, is_visible_ascii)) {
     return bad_input(
         "--post needs a URL such as http://127.0.0.1:8000/jobs, without TLS, a login or spaces; "
         "run the worker beside its application");
@@ -116,7 +117,6 @@ Result<std::unique_ptr<JobRunner>> make_post_runner(Env& env, const ErrorOutput&
   const auto fits = [](char c) { return c == ' ' || is_visible_ascii(c); };
   if (content_type.find('/') == content_type.npos || !std::ranges::all_of(content_type, fits))
     return bad_input("--content-type must be a media type such as application/json");
-  const std::string_view target = url.substr(path);
   return std::unique_ptr<JobRunner>(std::make_unique<PostRunner>(
       env, output, server.value().endpoint, cat(target.starts_with('/') ? "" : "/", target),
       std::move(content_type)));
