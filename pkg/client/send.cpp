@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "pkg/base/doubling.h"
 #include "pkg/client/client.h"
 
 namespace narad {
@@ -44,9 +45,9 @@ Task<Result<client::Sent>> Client::send(std::string topic, std::vector<client::B
     for (client::BatchRecord& record : records) {
       if (record.deduplication_id.empty()) record.deduplication_id = record.id.text();
     }
-    for (Nanos pause = kRepeatPauseMin; !body && pause < deadline.left(env_);
-         pause = std::min(2 * pause, kRepeatPauseMax)) {
-      co_await sleep_for(env_, pause);
+    for (Doubling<Nanos> pause{.first = kRepeatPauseMin, .max = kRepeatPauseMax};
+         !body && pause.next() < deadline.left(env_);) {
+      co_await sleep_for(env_, pause.last);
       auto again = co_await post_batch(topic, records, options.partition);
       if (!again && !is_worth_repeating(again.error())) break;
       if (again) body = std::move(again);

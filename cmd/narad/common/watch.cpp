@@ -1,8 +1,7 @@
 #include "cmd/narad/common/watch.h"
 
-#include <algorithm>
-
 #include "pkg/async/timeout.h"
+#include "pkg/base/doubling.h"
 #include "pkg/base/text.h"
 #include "pkg/json/text.h"
 
@@ -25,18 +24,17 @@ class Watch {
 
   // Runs until standard output is closed (ok), or until an error that retrying cannot fix.
   Task<Result<void>> run() {
-    Nanos pause = kWatchEvery;
+    Doubling<Nanos> pause{.first = kWatchEvery, .max = kWatchPauseMax};
     for (bool first = true; !s_.terminal.check_out_closed(); first = false) {
       auto answer = co_await s_.client.call(client::kOk, http::Method::get, what_.target());
       if (!answer && (first || !is_retryable(answer.error()))) co_return answer.error();
       if (!answer) {
         print_event(cat(answer.error().text(), "; trying again"));
-        pause = std::min(pause * 2, kWatchPauseMax);
       } else {
-        pause = kWatchEvery;
+        pause.reset();
         NARAD_CO_TRY(co_await show(std::move(answer.value().body)));
       }
-      co_await sleep_for(s_.env, pause);
+      co_await sleep_for(s_.env, pause.next());
     }
     co_return ok();
   }

@@ -11,6 +11,7 @@
 #include "cmd/narad/messages/pipe_reader.h"
 #include "cmd/narad/messages/queue_end.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/doubling.h"
 #include "pkg/base/text.h"
 
 namespace narad::cli {
@@ -83,14 +84,13 @@ class RetryBackoff {
   explicit RetryBackoff(Session& s) : session_(s) {}
   Task<void> after(const Error& error) {
     complain(session_.terminal, cat(error.text(), "; trying again"));
-    Nanos pause = std::exchange(pause_, std::min(pause_ * 2, kErrorPauseMax));
-    co_await sleep_for(session_.env, pause);
+    co_await sleep_for(session_.env, pause_.next());
   }
-  void reset() { pause_ = kErrorPauseMin; }
+  void reset() { pause_.reset(); }
 
  private:
   Session& session_;
-  Nanos pause_ = kErrorPauseMin;
+  Doubling<Nanos> pause_{.first = kErrorPauseMin, .max = kErrorPauseMax};
 };
 
 // Retries a few times: the message was already printed, so a lost ack would cause a duplicate.

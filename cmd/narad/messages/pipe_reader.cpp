@@ -1,8 +1,7 @@
 #include "cmd/narad/messages/pipe_reader.h"
 
-#include <algorithm>
-
 #include "pkg/async/timeout.h"
+#include "pkg/base/doubling.h"
 
 namespace narad::cli {
 namespace {
@@ -23,7 +22,7 @@ void PipeReader::before_write() { behind_ = behind_ && s_.terminal.out_unread();
 Task<bool> PipeReader::takes(std::string handle) {
   const Deadline end = Deadline::after(s_.env, kPipeWaitMax);
   Deadline extend = Deadline::after(s_.env, kPipeExtendEvery);
-  for (Nanos pause = kPipeCheckMin;; pause = std::min(pause * 2, kPipeCheckMax)) {
+  for (Doubling<Nanos> pause{.first = kPipeCheckMin, .max = kPipeCheckMax};;) {
     // In this order, because the reader may read and exit between the two checks.
     const bool gone = s_.terminal.out_closed();
     if (!s_.terminal.out_unread()) co_return true;
@@ -36,7 +35,7 @@ Task<bool> PipeReader::takes(std::string handle) {
       (void)co_await s_.client.extend(s_.args.operand(0), handle, std::move(options));
       extend = Deadline::after(s_.env, kPipeExtendEvery);
     }
-    co_await sleep_for(s_.env, pause);
+    co_await sleep_for(s_.env, pause.next());
   }
 }
 

@@ -1,6 +1,5 @@
 #include "cmd/narad/offline/salvage_produce.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "cmd/narad/common/format.h"
@@ -8,6 +7,7 @@
 #include "internal/core/model/messages/attributes.h"
 #include "internal/offline/fsck/report.h"
 #include "internal/offline/salvage/identity.h"
+#include "pkg/base/doubling.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 
@@ -23,7 +23,7 @@ constexpr Nanos kPauseMax = std::chrono::seconds(2);
 // The temporary failures of one request.
 struct Retries {
   std::optional<Nanos> failing_since;
-  Nanos pause{0};  // before the next attempt
+  Doubling<Nanos> pause{.first = kPauseMin, .max = kPauseMax};  // before the next attempt
 
   // Returns whether --retry-for allows another attempt. If not, adds the failure to `report`.
   bool allow_another(Session& session, const Error& error, SalvageReport& report) {
@@ -41,7 +41,7 @@ struct Retries {
       say(cat(error.text(), "; retrying for up to ", short_duration(limit)));
       failing_since = now;
     }
-    pause = std::clamp(pause * 2, kPauseMin, kPauseMax);
+    pause.next();
     return true;
   }
 };
@@ -89,7 +89,7 @@ class Attempts {
   }
 
   // Returns how long to wait before the next attempt.
-  Nanos pause() const { return retries_.pause; }
+  Nanos pause() const { return retries_.pause.last; }
 
  private:
   void say(std::string_view text) { complain(session_.terminal, printable(text, false)); }
@@ -155,7 +155,7 @@ Task<std::optional<std::string>> identify_topic(Session& session, SalvageReport&
     }
     if (!salvage::is_temporary(error)) co_return std::string();
     if (!retries.allow_another(session, error, report)) break;
-    co_await sleep_for(session.env, retries.pause);
+    co_await sleep_for(session.env, retries.pause.last);
   }
   co_return std::nullopt;
 }

@@ -16,6 +16,7 @@
 #include "internal/placement/plans/generate.h"
 #include "internal/placement/plans/status.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/doubling.h"
 #include "pkg/base/quoting.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -192,7 +193,7 @@ void print_plan(Session& s, PlanFile file) {
 Task<Result<PlanSummary>> wait_for_end(Session& s, std::uint64_t id) {
   std::string last_line;
   Nanos last_response = s.env.clock.mono();
-  for (Nanos pause = kPollFirst;; pause = std::min(pause * 2, kPollMax)) {
+  for (Doubling<Nanos> pause{.first = kPollFirst, .max = kPollMax};;) {
     auto plan = co_await call<PlanSummary>(s, cat(kPlans, '/', id));
     const Nanos now = s.env.clock.mono();
     if (plan) last_response = now;
@@ -212,7 +213,7 @@ Task<Result<PlanSummary>> wait_for_end(Session& s, std::uint64_t id) {
     }
     last_line = line;
     if (plan && plan.value().state != "running") co_return std::move(plan);
-    co_await sleep_for(s.env, pause);
+    co_await sleep_for(s.env, pause.next());
   }
 }
 
@@ -388,7 +389,7 @@ int report_verification(Session& s, const plans::Verification& verification, std
 Task<Result<plans::Verification>> settled_states(Session& s, std::string target, std::string body) {
   std::size_t last_count = 0;
   Nanos last_response = s.env.clock.mono();
-  for (Nanos pause = kPollFirst;; pause = std::min(pause * 2, kPollMax)) {
+  for (Doubling<Nanos> pause{.first = kPollFirst, .max = kPollMax};;) {
     auto states = co_await call<plans::Verification>(s, target, body);
     if (!s.args.flag("wait")) co_return std::move(states);
     const Nanos now = s.env.clock.mono();
@@ -405,7 +406,7 @@ Task<Result<plans::Verification>> settled_states(Session& s, std::string target,
                now - last_response > kRetryFor) {
       co_return std::move(states);
     }
-    co_await sleep_for(s.env, pause);
+    co_await sleep_for(s.env, pause.next());
   }
 }
 

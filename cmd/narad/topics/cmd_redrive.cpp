@@ -13,6 +13,7 @@
 #include "cmd/narad/topics/queue_view.h"
 #include "internal/core/model/queues/redrive.h"
 #include "pkg/async/timeout.h"
+#include "pkg/base/doubling.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
 #include "pkg/json/writer.h"
@@ -235,8 +236,8 @@ class RedriveCommand {
   Task<Result<int>> follow() {
     std::string shown;  // the last problem that was printed
     Deadline stuck = Deadline::after(s_.env, kRedriveProblemMax);
-    for (Nanos pause = kRedrivePollMin; redrive_->running();
-         pause = std::min(2 * pause, kRedrivePollMax)) {
+    for (Doubling<Nanos> pause{.first = kRedrivePollMin, .max = kRedrivePollMax};
+         redrive_->running();) {
       const std::string problem = printable(redrive_->problem, false);
       if (!problem.empty() && stuck.passed(s_.env)) {
         co_return leave(
@@ -246,7 +247,7 @@ class RedriveCommand {
         complain(s_.terminal, cat("the redrive waits: ", problem));
       }
       show_progress();
-      co_await sleep_for(s_.env, pause);
+      co_await sleep_for(s_.env, pause.next());
       const std::uint64_t before = handled();
       if (const Result<void> read = co_await refresh(); !read) {
         if (read.error().code() == Errc::not_found) co_return read.error();

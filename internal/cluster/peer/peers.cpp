@@ -13,6 +13,7 @@
 #include "pkg/async/task_group.h"
 #include "pkg/async/timeout.h"
 #include "pkg/base/assert.h"
+#include "pkg/base/doubling.h"
 #include "pkg/base/text.h"
 #include "pkg/http/exchange.h"
 
@@ -80,7 +81,7 @@ struct Pool {
   Sender channel_self;               // as this node presented itself there
   std::optional<Endpoint> at;
   Nanos retry_at{0};  // no attempt to connect before
-  Nanos backoff{0};
+  Doubling<Nanos> backoff;
   std::string last_error;
   Refused refused = Refused::no;  // at the last attempt
   Route route;                    // of new connections
@@ -211,6 +212,7 @@ struct Peers::State {
     auto& pool = pools[{node, lane, route}];
     if (pool) return pool;
     pool = std::make_shared<Pool>(env, node, lane, lane_options(lane).connections_max);
+    pool->backoff = {.first = options.backoff_min, .max = options.backoff_max};
     pool->route = lane == Lane::probe ? route : routes[node];
     return pool;
   }
@@ -333,10 +335,10 @@ Task<void> Peers::State::sweep(std::shared_ptr<State> s) {
 
 void Peers::State::note_failure(Pool& pool, const Endpoint& at, std::string why) {
   ++stats_of(pool.lane).connect_failures;
-  pool.backoff = std::clamp(pool.backoff * 2, options.backoff_min, options.backoff_max);
-  const auto spread = static_cast<std::uint64_t>(pool.backoff.count() / 2 + 1);
+  const Nanos backoff = pool.backoff.next();
+  const auto spread = static_cast<std::uint64_t>(backoff.count() / 2 + 1);
   const std::uint64_t jitter = env.random.next() % spread;
-  pool.retry_at = env.clock.mono() + pool.backoff - Nanos(static_cast<std::int64_t>(jitter));
+  pool.retry_at = env.clock.mono() + backoff - Nanos(static_cast<std::int64_t>(jitter));
   if (pool.last_error != why)
     // Operator: Normal while a cluster starts. Otherwise check that the node runs, and its
     // `cluster.addr`, secret and TLS settings. Logged again only when `error` changes.
@@ -351,7 +353,8 @@ void Peers::State::note_success(Pool& pool, const Endpoint& at) {
     NARAD_LOG_INFO(env.log, "connected to a node again", {"node", pool.node},
                    {"lane", to_string(pool.lane)}, {"addr", to_string(at)});
   pool.last_error.clear();
-  pool.backoff = pool.retry_at = Nanos(0);
+  pool.backoff.reset();
+  pool.retry_at = Nanos(0);
 }
 
 Task<void> Peers::State::until_cut(std::shared_ptr<State> s, std::shared_ptr<Pool> pool) {
@@ -389,7 +392,8 @@ Task<ConnectionPtr> Peers::State::connection_for(std::shared_ptr<State> s,
   if (pool->at != at) {
     pool->at = at;
     pool->idle.clear();
-    pool->backoff = pool->retry_at = Nanos(0);
+    pool->backoff.reset();
+    pool->retry_at = Nanos(0);
   }
   if (auto kept = s->take_idle(*pool)) co_return kept;
   const auto failure = [&](std::string_view why) {
@@ -723,7 +727,8 @@ void Peers::set_route(const std::string& node, const Route& route) {
   for (auto& [key, pool] : state_->pools) {
     if (pool->node != node || pool->lane == Lane::probe) continue;
     pool->route = route;
-    pool->backoff = pool->retry_at = Nanos(0);
+    pool->backoff.reset();
+    pool->retry_at = Nanos(0);
     pool->idle.clear();
     if (const auto channel = std::exchange(pool->channel, nullptr)) channel->retire();
   }

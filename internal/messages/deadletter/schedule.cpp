@@ -76,14 +76,18 @@ std::vector<Source> Schedule::start(Time now) {
 
 std::uint32_t Schedule::batch_of(const Source& source) const {
   const auto at = entries_.find(source);
-  return at == entries_.end() ? kBatchRecordsMax : at->second.batch;
+  return at == entries_.end() ? kBatchRecordsMax : at->second.batch.last;
 }
 
 void Schedule::note_batch(const Source& source, std::size_t records, bool moved) {
   const auto at = entries_.find(source);
   if (at == entries_.end() || records == 0) return;
-  const std::size_t next = moved ? 2 * std::size_t{at->second.batch} : records / 2;
-  at->second.batch = static_cast<std::uint32_t>(std::clamp<std::size_t>(next, 1, kBatchRecordsMax));
+  Doubling<std::uint32_t>& batch = at->second.batch;
+  if (moved) {
+    batch.next();
+  } else {
+    batch.last = static_cast<std::uint32_t>(std::clamp<std::size_t>(records / 2, 1, batch.max));
+  }
 }
 
 // Returns null if the partition is no longer tracked.
@@ -98,7 +102,7 @@ void Schedule::succeeded(const Source& source, bool moved, Time now) {
   Entry* entry = end_attempt(source);
   if (entry == nullptr) return;
   entry->not_before = moved ? now : now + kPauseMin;
-  entry->pause = Time(0);
+  entry->pause.reset();
   entry->blocked_since.reset();
   if (!entry->unchecked && entry->waiting == 0) active_.erase(source);
 }
@@ -108,8 +112,7 @@ Schedule::Report Schedule::failed(const Source& source, Time now) {
   if (entry == nullptr) return Report::nothing;
   entry->unchecked = true;
   active_.insert(source);
-  entry->pause = std::clamp(2 * entry->pause, kPauseMin, kPauseMax);
-  entry->not_before = now + entry->pause;
+  entry->not_before = now + entry->pause.next();
   if (entry->waiting == 0) return Report::nothing;
   if (!entry->blocked_since) entry->blocked_since = now;
   if (now - *entry->blocked_since < kWarnAfter) return Report::count;
@@ -142,9 +145,9 @@ void Schedule::check_invariants() const {
   NARAD_ASSERT(running_.size() <= kAttemptsMax);
   for (const Source& source : running_) NARAD_ASSERT(std::ranges::count(running_, source) == 1);
   for (const auto& [source, entry] : entries_) {
-    NARAD_ASSERT(entry.pause <= kPauseMax, source.id.topic);
+    NARAD_ASSERT(entry.pause.last <= kPauseMax, source.id.topic);
     NARAD_ASSERT(!wants_attempt(source, entry) || active_.contains(source), source.id.topic);
-    NARAD_ASSERT(!entry.blocked_since || entry.pause > Time(0), source.id.topic);
+    NARAD_ASSERT(!entry.blocked_since || entry.pause.last > Time(0), source.id.topic);
   }
 }
 

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "internal/cluster/metastore/state.h"
+#include "pkg/base/doubling.h"
 
 namespace narad::deadletter {
 
@@ -79,9 +80,9 @@ class Schedule {
     Settings settings;
     bool unchecked = true;  // it may be closed, and may have exhausted messages all the same
     std::uint64_t waiting = 0;
-    std::uint32_t batch = kBatchRecordsMax;
+    Doubling<std::uint32_t> batch{.max = kBatchRecordsMax, .last = kBatchRecordsMax};
     Time not_before{0};
-    Time pause{0};  // after the last failure; 0 if the last attempt succeeded
+    Doubling<Time> pause{.first = kPauseMin, .max = kPauseMax};  // reset by a success
     std::optional<Time> blocked_since;
   };
 

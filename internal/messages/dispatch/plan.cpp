@@ -324,13 +324,12 @@ bool Plan::wait_for_message(Slot& slot) {
 std::vector<Plan::Entry> Plan::take_batch(Slot& home, std::size_t records_max) {
   std::vector<Entry> entries;
   entries.reserve(std::min(home.queue.size(), records_max));
+  const std::uint64_t lowered_max = home.batch_bytes_max ? home.batch_bytes_max->last : UINT64_MAX;
   std::uint64_t bytes = 0;
   while (!home.queue.empty() && entries.size() < records_max) {
     Entry& entry = home.queue.front();
     if (!entries.empty()) {
-      if (bytes + entry.bytes >
-          std::min(options_.batch_bytes_max, home.batch_bytes_max.value_or(UINT64_MAX)))
-        break;
+      if (bytes + entry.bytes > std::min(options_.batch_bytes_max, lowered_max)) break;
       if (entry.origin != entries.front().origin) break;
     }
     bytes += entry.bytes;
@@ -400,16 +399,17 @@ HealthChange Plan::on_result(BatchId id, BatchResult result, Nanos now) {
     clear_failing(to);
     if (&home == &to) rest(home, batch, records, now);
     home.overloaded = false;
-    if (home.batch_bytes_max && now - batch.sent_at < options_.grace)
-      home.batch_bytes_max = std::min(2 * *home.batch_bytes_max, options_.batch_bytes_max);
+    if (home.batch_bytes_max && now - batch.sent_at < options_.grace) home.batch_bytes_max->next();
   } else if (to.lacks_room && batch.entries.size() > 1) {
     put_back(home, std::move(batch.entries));
-    home.batch_bytes_max = batch.bytes / 2;
+    home.batch_bytes_max =
+        Doubling<std::uint64_t>{.max = options_.batch_bytes_max, .last = batch.bytes / 2};
   } else if (is_due_to_load(batch, result, now)) {
     ++stats_.failed_batches;
     put_back(home, std::move(batch.entries));
     home.overloaded = true;
-    home.batch_bytes_max = options_.small_batch_bytes;
+    home.batch_bytes_max = Doubling<std::uint64_t>{.max = options_.batch_bytes_max,
+                                                   .last = options_.small_batch_bytes};
     set_timer(home, batch.sent_at + options_.retry);
     free_lane(home);
     return change;

@@ -45,6 +45,7 @@
 #include "internal/core/model/messages/backlog.h"
 #include "internal/messages/dispatch/rounds.h"
 #include "internal/messages/dispatch/routing.h"
+#include "pkg/base/doubling.h"
 
 namespace narad::dispatch {
 
@@ -289,7 +290,7 @@ class Plan {
     std::set<std::uint64_t> lane_waiters;
     // Limits this home's batches after an overload or a lack of room. Doubles with each batch that
     // succeeds quickly.
-    std::optional<std::uint64_t> batch_bytes_max;
+    std::optional<Doubling<std::uint64_t>> batch_bytes_max;
     // A failure was attributed to load, and no record has been dispatched since.
     bool overloaded = false;
     // The last batch to this partition was refused for lack of room.

@@ -16,8 +16,6 @@ namespace {
 using namespace std::chrono_literals;
 
 constexpr Nanos kBarrierDeadline = 5s;
-constexpr Nanos kBackoffMin = 50ms;
-constexpr Nanos kBackoffMax = 1s;
 constexpr Nanos kWarnAfter = 10s;
 // A delay cursor sleeps this long past a due time, so that it copies many records with one sync.
 constexpr std::chrono::milliseconds kDueLinger = 100ms;
@@ -477,8 +475,7 @@ Task<void> Cursor::back_off(Error why) {
                    {"partition", to_string(spec_.parent.id)}, {"child", spec_.child},
                    {"error", why});
   }
-  backoff_ = std::clamp(2 * backoff_, kBackoffMin, kBackoffMax);
-  (void)co_await wake_.wait_for(backoff_);
+  (void)co_await wake_.wait_for(backoff_.next());
 }
 
 void Cursor::recovered() {
@@ -487,7 +484,7 @@ void Cursor::recovered() {
                    {"child", spec_.child});
   }
   failing_since_.reset();
-  backoff_ = 0ns;
+  backoff_.reset();
 }
 
 }  // namespace narad::fanout

@@ -15,6 +15,7 @@
 #include "internal/messages/fanout/metrics.h"
 #include "internal/messages/fanout/parent_log.h"
 #include "internal/storage/fanout_cursors/cursor_rules.h"
+#include "pkg/base/doubling.h"
 
 namespace narad::messages {
 class Backlogs;
@@ -132,7 +133,7 @@ class Cursor {
   Nanos head_clock_{0};                 // the wall time minus the steady time when that was found
 
   std::optional<Nanos> failing_since_;
-  Nanos backoff_{0};
+  Doubling<Nanos> backoff_{.first = std::chrono::milliseconds(50), .max = std::chrono::seconds(1)};
   bool warned_ = false;
 };
 

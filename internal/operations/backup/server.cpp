@@ -1,6 +1,5 @@
 #include "internal/operations/backup/server.h"
 
-#include <algorithm>
 #include <utility>
 
 #include "internal/messages/formats/backup_json.h"
@@ -11,8 +10,6 @@
 namespace narad::backup {
 namespace {
 
-constexpr Nanos kRetryPauseMin = std::chrono::milliseconds(100);
-constexpr Nanos kRetryPauseMax = std::chrono::seconds(2);
 constexpr Nanos kNoticeInterval = std::chrono::seconds(10);
 
 struct Steps {
@@ -52,8 +49,7 @@ Task<bool> Retries::allow_another(Error error, Nanos longer) {
     const auto left = std::chrono::ceil<std::chrono::seconds>(limit - (now - *failing_since_));
     context_.notify(cat(error.text(), "; retrying for up to ", format_duration(left)));
   }
-  pause_ = std::clamp(2 * pause_, kRetryPauseMin, kRetryPauseMax);
-  co_await sleep_for(context_.env, pause_);
+  co_await sleep_for(context_.env, pause_.next());
   co_return true;
 }
 

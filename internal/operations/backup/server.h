@@ -10,6 +10,7 @@
 #include "internal/core/model/queues/backup_state.h"
 #include "internal/operations/backup/definitions.h"
 #include "pkg/async/task.h"
+#include "pkg/base/doubling.h"
 #include "pkg/http/message.h"
 
 namespace narad::backup {
@@ -57,7 +58,7 @@ class Retries {
  private:
   Context& context_;
   std::optional<Nanos> failing_since_;
-  Nanos pause_{0};
+  Doubling<Nanos> pause_{.first = std::chrono::milliseconds(100), .max = std::chrono::seconds(2)};
 };
 
 // Sends a request that is safe to repeat, until it no longer fails temporarily.

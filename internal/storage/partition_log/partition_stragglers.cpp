@@ -8,6 +8,7 @@
 #include "internal/storage/partition_log/partition.h"
 #include "internal/storage/partition_log/stand_in_chain.h"
 #include "internal/storage/partition_log/stand_in_index.h"
+#include "pkg/base/doubling.h"
 #include "pkg/base/text.h"
 #include "pkg/seglog/retention.h"
 
@@ -144,12 +145,12 @@ void Partition::find_stragglers() {
 
 Task<void> Partition::index_stand_ins() {
   const std::shared_ptr<Stragglers> me = stragglers_;
-  for (Nanos pause = kIndexRetryMin; !closing_ && me == stragglers_;
-       pause = std::min(2 * pause, kIndexRetryMax)) {
+  for (Doubling<Nanos> pause{.first = kIndexRetryMin, .max = kIndexRetryMax};
+       !closing_ && me == stragglers_;) {
     Result<StandInChain> read = co_await read_stand_in_chain(env_, *this, options_.remote.get());
     if (!read) {
       me->failure = as_unavailable(read.error());
-      co_await sleep_for(env_, pause);
+      co_await sleep_for(env_, pause.next());
       continue;
     }
     // No other copy of the lost messages may count as finished. If this fails, the next freeing

@@ -17,7 +17,6 @@ constexpr std::array<Speed, 7> kSteps{{{1, 0}, {2, 0}, {4, 0}, {4, 2}, {4, 4}, {
 
 constexpr std::uint64_t kCommitsPerSlowOne = 50;
 constexpr std::uint32_t kWindowSamplesMax = 8;
-constexpr std::uint32_t kPatienceMax = 32;
 constexpr std::uint64_t kRateMin = 1u << 20;
 
 }  // namespace
@@ -41,7 +40,7 @@ void LatencyPacer::on_sample(const Sample& sample) {
   const bool no_commits =
       last_ && last_->destination.all == sample.destination.all &&
       (!sample.source || (last_->source && last_->source->all == sample.source->all));
-  if (no_commits) patience_ = 1;  // there is no client to disturb
+  if (no_commits) patience_.last = 1;  // there is no client to disturb
   measure(sample);
   const Verdict here = destination_.judge(sample.destination);
   const Verdict there = sample.source ? source_.judge(*sample.source) : Verdict::good;
@@ -65,7 +64,7 @@ void LatencyPacer::back_off(Side side) {
   side_ = side;
   step_ = std::min(step_ + 1, kSteps.size() - 1);
   good_ = 0;
-  if (std::exchange(probing_, false)) patience_ = std::min(patience_ * 2, kPatienceMax);
+  if (std::exchange(probing_, false)) patience_.next();
 }
 
 void LatencyPacer::speed_up() {
@@ -73,9 +72,9 @@ void LatencyPacer::speed_up() {
   // Two good samples, because a step up takes effect only after the chunks in flight.
   if (probing_ && good_ >= 2) {
     probing_ = false;
-    patience_ = 1;
+    patience_.last = 1;
   }
-  if (step_ == 0 || probing_ || good_ < patience_) return;
+  if (step_ == 0 || probing_ || good_ < patience_.last) return;
   --step_;
   good_ = 0;
   probing_ = true;
@@ -95,7 +94,7 @@ std::uint64_t LatencyPacer::rate() const {
 
 void LatencyPacer::check_invariants() const {
   NARAD_ASSERT(step_ < kSteps.size());
-  NARAD_ASSERT(patience_ >= 1 && patience_ <= kPatienceMax);
+  NARAD_ASSERT(patience_.last >= 1 && patience_.last <= patience_.max);
   NARAD_ASSERT(step_ == 0 || side_ != Side::none);
   NARAD_ASSERT(rate() == 0 || rate() >= kRateMin);
 }

@@ -12,6 +12,7 @@
 #include <optional>
 
 #include "internal/storage/transfer/commit_latency.h"
+#include "pkg/base/doubling.h"
 
 namespace narad::transfer {
 
@@ -59,7 +60,7 @@ class LatencyPacer {
   Window source_, destination_;
   // Good samples that are needed for a step up. It doubles when a step up has to be taken back, so
   // that a move does not keep disturbing clients to find a limit that it already knows.
-  std::uint32_t patience_ = 1;
+  Doubling<std::uint32_t> patience_{.first = 1, .max = 32, .last = 1};
   std::uint32_t good_ = 0;  // good samples since the last step
   bool probing_ = false;    // the last step was up, and has not proved good yet
   std::optional<Sample> last_;

@@ -4,6 +4,7 @@
 
 #include "internal/placement/moves/destination/worker.h"
 #include "internal/placement/moves/sweep/sweep.h"
+#include "pkg/base/doubling.h"
 
 namespace narad::moves {
 namespace {
@@ -18,12 +19,11 @@ Task<void> Worker::await_sweep() {
   if (!sweep_wait_ends_) sweep_wait_ends_ = now() + context_.timing.sweep_wait;
   // Proof: a pass is due, so this move has no installed copy. prepare() and install() forbid it.
   if (context_.sweep != nullptr) context_.sweep->allow(key_.move_id);
-  Nanos delay = kFirstSweepPoll;
+  Doubling<Nanos> pause{.first = kFirstSweepPoll, .max = transfer::LatencyPacer::kInterval};
   while (!interrupted() && !machine_.source_dead() && now() < *sweep_wait_ends_) {
     if (!co_await sweep_pending()) break;
     if (!std::exchange(awaiting_sweep_, true)) context_.sweep->request();
-    co_await sleep_for(env_, delay);
-    delay = std::min(delay * 2, transfer::LatencyPacer::kInterval);
+    co_await sleep_for(env_, pause.next());
   }
   if (std::exchange(awaiting_sweep_, false) && now() >= *sweep_wait_ends_) {
     NARAD_LOG_INFO(env_.log, "move: no longer waiting for the sweep of the previous move",

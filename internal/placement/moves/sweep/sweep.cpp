@@ -13,9 +13,6 @@ namespace narad::moves {
 namespace {
 
 constexpr Nanos kBarrierDeadline = std::chrono::seconds(5);
-// The first try after a flip often comes before the new owner has applied it. The delay doubles.
-constexpr Nanos kFirstRetry = std::chrono::milliseconds(50);
-constexpr Nanos kRetryMax = std::chrono::seconds(30);
 
 Classification unreadable(const Error& why) {
   return {SweepVerdict::defer, cat("this copy cannot be read: ", why.text())};
@@ -39,8 +36,8 @@ void Sweep::request() {
 
 Task<void> Sweep::until_due() {
   if (requested_) co_return;
-  if (retry_after_ && *retry_after_ < kRetryMax) {
-    (void)co_await due_.wait_for(*retry_after_);
+  if (retry_after_.last > Nanos(0) && retry_after_.last < retry_after_.max) {
+    (void)co_await due_.wait_for(retry_after_.last);
   } else {
     co_await due_.wait();
   }
@@ -52,7 +49,7 @@ Task<Result<std::size_t>> Sweep::run() {
   if (left && left.value() == 0) {
     retry_after_.reset();
   } else {
-    retry_after_ = retry_after_ ? std::min(*retry_after_ * 2, kRetryMax) : kFirstRetry;
+    retry_after_.next();
   }
   co_return left;
 }
@@ -154,13 +151,13 @@ Task<Classification> Sweep::classify_by_owner(StaleCopy copy, LocalCopy& seen) {
   const Kinship kinship = co_await read_kinship(copy, seen, owner.value());
   Classification decision = co_await compare(copy, seen, owner.value(), kinship);
   // After a start, it takes a moment until the clock is trusted.
-  if (decision.verdict == SweepVerdict::quarantine && retry_after_ < kRetryMax / 2 &&
+  if (decision.verdict == SweepVerdict::quarantine && retry_after_.last < retry_after_.max / 2 &&
       needs_clock(seen, owner.value(), terms(copy)))
     co_return Classification{SweepVerdict::defer, std::move(decision.why)};
   const std::optional<LocalCopy> part = committed_part(seen, owner.value(), terms(copy, kinship));
   if (decision.verdict == SweepVerdict::quarantine && part) {
     // A new owner's high watermark is too low until its epoch has begun.
-    if (part->end > owner.value().hwm && retry_after_ < kRetryMax / 2)
+    if (part->end > owner.value().hwm && retry_after_.last < retry_after_.max / 2)
       co_return Classification{SweepVerdict::defer, std::move(decision.why)};
     Classification second = co_await compare(copy, *part, owner.value(), kinship);
     if (part->segments.empty())

@@ -18,6 +18,7 @@
 #include "internal/placement/moves/sweep/sweep_rules.h"
 #include "internal/storage/transfer/read_calls.h"
 #include "pkg/async/event.h"
+#include "pkg/base/doubling.h"
 
 namespace narad::moves {
 
@@ -127,7 +128,10 @@ class Sweep {
   std::uint64_t ticks_ = 0;
   Event due_{env_};
   bool requested_ = false;
-  std::optional<Nanos> retry_after_;  // set while the last sweep left something
+  // The first try after a flip often comes before the new owner has applied it. `last` is above
+  // zero while the last sweep left something.
+  Doubling<Nanos> retry_after_{.first = std::chrono::milliseconds(50),
+                               .max = std::chrono::seconds(30)};
 };
 
 }  // namespace narad::moves
