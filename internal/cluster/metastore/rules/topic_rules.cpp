@@ -7,8 +7,6 @@
 namespace narad::metastore {
 namespace {
 
-char lower_case(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c - 'A' + 'a') : c; }
-
 char upper_case(char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; }
 
 // Returns the first other topic with this name in any case. It follows only the spellings with
@@ -25,8 +23,8 @@ std::optional<std::string> find_other_spelling(const State& state, std::string_v
     const std::vector<TopicRowPtr> next = state.topics.after(prefix, 1);
     if (next.empty() || !next.front()->topic.name.starts_with(prefix)) continue;
     const char c = name[prefix.size()];
-    pending.push_back(prefix + lower_case(c));
-    if (upper_case(c) != lower_case(c)) pending.push_back(prefix + upper_case(c));
+    pending.push_back(prefix + to_lower(c));
+    if (upper_case(c) != to_lower(c)) pending.push_back(prefix + upper_case(c));
   }
   return std::nullopt;
 }
