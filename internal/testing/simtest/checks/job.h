@@ -17,6 +17,10 @@ using Time = std::chrono::nanoseconds;
 inline constexpr Time kRounding = std::chrono::milliseconds(3);
 // No delay or lease of this length ends during a run.
 inline constexpr Time kLong = std::chrono::hours(1);
+// The retention of a topic that has none.
+inline constexpr Time kForever = std::chrono::years(100);
+// A node uses the cluster's time once its own is two seconds off.
+inline constexpr Time kAgeError = std::chrono::seconds(3);
 
 // An instant that lies between two bounds.
 struct Span {

@@ -41,7 +41,7 @@ Task<std::string> why_not_freed(Cluster& cluster, Client& client, Queue& queue) 
         co_await client.insist({"GET", cat("/v1/topics/", queue.name(), "/messages")});
     co_return left.body["messages"].items().empty() ? why : "";
   }
-  if (settings.retention == kLong || settings.keep_acked.value_or(0s) > settings.retention)
+  if (settings.retention >= kLong || settings.keep_acked.value_or(0s) > settings.retention)
     co_return "";
   if (had_wrong_clock) co_return "";
   const std::vector<Job*> jobs = queue.all();

@@ -25,13 +25,14 @@ void Queue::changed(Settings settings) {
   least_kept_ = std::min(least_kept_, settings_.keep_acked.value_or(kLong));
   least_window_ = std::min(least_window_, settings_.window);
   has_had_size_limit_ |= settings_.bytes_max > 0;
+  has_been_fanout_only_ |= settings_.fanout_only;
   turns_.clear();
   changed_at_ = judge_.now();
   for (Job* job : open())
     job->may_vanish |= settings_.fanout_only && child_ != nullptr && job->is_copied;
   // Any of the strays may vanish too.
   for (auto& [number, owed] : strays_->owed)
-    owed = owed && !settings_.fanout_only && settings_.retention == kLong;
+    owed = owed && !settings_.fanout_only && settings_.retention >= kLong;
 }
 
 void Queue::send_dead_letters_to(Queue& other) {

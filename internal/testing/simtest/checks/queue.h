@@ -21,18 +21,21 @@ namespace narad::simtest::swarm {
 
 // The settings that the model needs, as the broker has reported them.
 struct Settings {
-  std::int64_t partitions = 1;
+  std::int64_t partitions = 1, copies = 1;
   std::int64_t in_flight_max = 1024, acked_ahead_max = 1'000'000, key_in_flight_max = 0;
   double key_rate_max = 0;
   std::int64_t deliveries_max = 0, backlog_max = 0, bytes_max = 0;
   Time backoff{0}, backoff_max{0};
   double backoff_multiplier = 1;
   Time visibility{0}, window{0}, child_delay{0};
-  Time retention = kLong;  // at most that
+  Time retention = kForever;
   std::optional<Time> keep_acked;
-  bool ordered = false, fair = false, paused = false, fanout_only = false;
+  bool ordered = false, fair = false, paused = false, fanout_only = false, is_protected = false;
   std::string text;  // for reports
 };
+
+// A request that can end unsettled messages. A detach names the child.
+enum class Loss : std::uint8_t { purge, discard, deletion, detach, shorter_retention, fanout_only };
 
 struct Settlement {
   std::string mode;                 // as the ack route names it
@@ -68,6 +71,18 @@ class Queue {
   void send_dead_letters_to(Queue& other);
   void attached(Queue& child, bool from_earliest);
   void detached();
+
+  // ---- defaults, protection and consent
+  // Checks a new topic, whose request has named no retention or no copies. `expected` has the
+  // values of its parent, or the defaults.
+  void created_without_retention(const Settings& expected);
+  void created_without_copies(const Settings& expected);
+  // Whether the protection of this topic, of its parent or of its child forbids the request.
+  bool is_protected_from(Loss loss) const;
+  // REQUIRES: is_protected_from() holds for the request.
+  void answered_forbidden(const std::string& request, const Response& response);
+  // Call it before changed(), if the request has lacked accept_loss.
+  void changes_without_consent(const Settings& next);
 
   // ---- responses
   void accepted(const Content& content, const Response& response);
@@ -150,6 +165,9 @@ class Queue {
   void compare_failures(Job& job, std::int64_t failures);
   void compare_notes(Job& job, const Sighting& seen, Span span);
 
+  bool is_undisturbed(const Job& job) const;
+  void check_delay_fits(const Content& content);
+  void check_expiry(const Job& job, Span span);
   Time kept_for(const Job& job, const Removal& removal) const;
   void note_held_lease(const Job& job);
   void record(Job& job, const std::string& request, const Response& response);
@@ -176,8 +194,8 @@ class Queue {
   Settings settings_;
   bool has_freed_ = false;  // its settings have allowed that within a run
   // The least times for which its settings have ever kept a message.
-  Time least_retention_ = kLong, least_kept_ = kLong, least_window_ = kLong;
-  bool has_had_size_limit_ = false;
+  Time least_retention_ = kForever, least_kept_ = kLong, least_window_ = kLong;
+  bool has_had_size_limit_ = false, has_been_fanout_only_ = false;
   Queue *dead_letters_ = nullptr, *source_ = nullptr, *child_ = nullptr, *parent_ = nullptr;
   std::map<std::size_t, Job> jobs_;  // by number
   std::vector<Job> originals_;       // as they were accepted

@@ -30,6 +30,7 @@ bool is_from_replaced_owner(const Response& response, const std::string& topic, 
 }  // namespace
 
 void Queue::accepted(const Content& content, const Response& response) {
+  check_delay_fits(content);
   Job& job = store(content, response.span.plus(content.delay),
                    {{Moment::Of::produce, response.span, response.via}}, "accepted");
   job.rank = ++last_rank_;

@@ -78,7 +78,12 @@ void Queue::compare_concurrent(const std::set<std::size_t>& listed, Span span) {
 void Queue::compare(Job& job, const std::string& state, Span span,
                     std::vector<Difference>& differences) {
   const std::size_t number = job.content.number;
-  if (state.empty() && job.may_vanish) return lose_track(number, false);
+  if (state.empty() && job.may_vanish) {
+    check_expiry(job, span);
+    return lose_track(number, false);
+  }
+  if (!state.empty() && span.from - job.born > std::chrono::weeks(1))
+    judge_.reach.hit("seen: a message older than a week");
   if (state.empty()) {
     // The peek has named no partition as unavailable, so it must show what has been committed.
     Breach breach = breach_of(kPeekIsWhole, job);
@@ -121,7 +126,7 @@ bool Queue::is_decided(const Difference& difference, Span span) const {
 
 void Queue::find_lost_strays(std::vector<Difference>& differences) {
   for (const Queue* queue : {this, parent_, source_, dead_letters_}) {
-    if (queue != nullptr && queue->least_retention_ < kLong) return;
+    if (queue != nullptr && queue->least_retention_ < judge_.now() + kLong) return;
   }
   for (const auto& [number, owed] : strays_->owed) {
     if (owed) differences.push_back({this, number, kNotLost, {}});

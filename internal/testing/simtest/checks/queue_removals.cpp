@@ -11,8 +11,6 @@ using namespace std::chrono_literals;
 
 namespace {
 
-// A node uses the cluster's time once its own is two seconds off.
-constexpr Time kAgeError = 3s;
 // An owner may free records for this long after a disk has had room again.
 constexpr Time kReliefLag = 30s;
 

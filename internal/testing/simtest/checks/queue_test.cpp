@@ -49,6 +49,12 @@ class QueueModel : public ::testing::Test {
     edit(settings);
     queue.changed(settings);
   }
+  // Every difference is final.
+  void peek(Queue& topic, const std::vector<Sighting>& listed) const {
+    std::vector<Queue::Difference> differences;
+    (void)topic.compare(listed, {now + 1ms, now + 1ms}, differences);
+    for (const Queue::Difference& difference : differences) topic.broken(difference);
+  }
   // The node stays down for a minute, and is replaced after a second.
   Incident crash_of_owner(unsigned partition) const {
     return {kCrash, {now, now + 1min}, {1}, {{{"jobs", partition}, now + 1s}}};
@@ -246,6 +252,99 @@ TEST_F(QueueModel, ConcurrentPeekLacksAMessage_IsAViolationIfThatWasSeenBefore) 
   EXPECT_EQ(judge.violation(), "");
   queue.compare_concurrent({}, {now + 1s, now + 2s});
   EXPECT_THAT(judge.violation(), HasSubstr("missing from a peek: message 1"));
+}
+
+TEST_F(QueueModel, NewTopicHasAnUnchosenRetention_IsAViolation) {
+  queue.created_without_retention({});
+  EXPECT_EQ(judge.violation(), "");
+  change([](Settings& settings) { settings.retention = 7 * 24h; });
+  queue.created_without_retention({});
+  EXPECT_THAT(judge.violation(), HasSubstr("a retention that nobody has chosen"));
+}
+
+TEST_F(QueueModel, NewChildHasFewerCopiesThanItsParent_IsAViolation) {
+  Settings parent;
+  parent.copies = 3;
+  queue.created_without_copies(parent);
+  EXPECT_THAT(judge.violation(), HasSubstr("1 copies instead of 3"));
+}
+
+TEST_F(QueueModel, MessageIsGoneAfterEightDays_OnlyAChosenRetentionExcusesIt) {
+  queue.accepted(content(1), response(202));
+  Settings settings;
+  settings.retention = 7 * 24h;
+  Queue expiring(judge, "expiring", settings);
+  expiring.accepted(content(1), response(202));
+  now += 8 * 24h;
+  peek(expiring, {});
+  EXPECT_EQ(judge.violation(), "");
+  peek(queue, {});
+  EXPECT_THAT(judge.violation(), HasSubstr("lost: message 1 of jobs"));
+}
+
+TEST_F(QueueModel, MessageIsGoneShortlyBeforeItsRetention_IsEarly) {
+  Settings settings;
+  settings.retention = 60s;
+  for (const Time age : {58s, 54s}) {
+    Queue expiring(judge, "jobs", settings);
+    expiring.accepted(content(1), response(202));
+    peek(expiring, {sighting(1, 0)});
+    now += age;
+    peek(expiring, {});
+    EXPECT_EQ(judge.violation().empty(), age == 58s);
+  }
+  EXPECT_THAT(judge.violation(), HasSubstr("message 1 is gone at the age of 54."));
+}
+
+TEST_F(QueueModel, DelayOutlastsTheRetentionOfAChild_MustNotBeAccepted) {
+  Settings settings;
+  settings.retention = 60s;
+  Queue child(judge, "child", settings);
+  queue.attached(child, false);
+  Content reminder = content(1);
+  reminder.delay = 10min;
+  queue.accepted(reminder, response(202));
+  EXPECT_THAT(judge.violation(), HasSubstr("expires in child before it is due"));
+}
+
+TEST_F(QueueModel, DelayChildOfAProtectedParent_MustNotBePurgedOnceThatIsFanoutOnly) {
+  Settings settings;
+  settings.child_delay = 2s;
+  Queue child(judge, "child", settings);
+  queue.attached(child, false);
+  change([](Settings& parent) { parent.is_protected = true; });
+  EXPECT_FALSE(child.is_protected_from(Loss::purge));
+  change([](Settings& parent) { parent.fanout_only = true; });
+  ASSERT_TRUE(child.is_protected_from(Loss::purge));
+  child.answered_forbidden("a purge", response(409));
+  EXPECT_EQ(judge.violation(), "");
+  child.answered_forbidden("a purge", response(200));
+  EXPECT_THAT(judge.violation(), HasSubstr("despite its protection, a purge"));
+}
+
+TEST_F(QueueModel, FanoutOnlyWithoutConsent_MustEndNoMessage) {
+  Queue child(judge, "child", {});
+  queue.attached(child, false);
+  Settings next;
+  next.fanout_only = true;
+  queue.changes_without_consent(next);
+  EXPECT_EQ(judge.violation(), "");
+  queue.accepted(content(1), response(202));
+  peek(queue, {sighting(1, 0)});
+  queue.changes_without_consent(next);
+  EXPECT_THAT(judge.violation(), HasSubstr("fanout_only ends it without consent"));
+}
+
+TEST_F(QueueModel, ShorterRetentionWithoutConsent_MustOutlastEveryWait) {
+  queue.accepted(content(1), response(202));
+  peek(queue, {sighting(1, 0)});
+  Settings next;
+  next.retention = 1h;
+  queue.changes_without_consent(next);
+  EXPECT_EQ(judge.violation(), "");
+  queue.rescheduled(*queue.open().front(), 2h, false, response(204));
+  queue.changes_without_consent(next);
+  EXPECT_THAT(judge.violation(), HasSubstr("a shorter retention ends it before it is due"));
 }
 
 TEST(Exemptions, EachRow_QuotesTheManualAndNeedsAFault) {

@@ -311,6 +311,11 @@ Task<void> Family::back_up(Queue&) {
   }
   co_await take_backup(run);
   if (co_await restore_backup(run)) co_await judge_restored(run);
+  for (const Queue& queue : queues_) {
+    if (!queue.settings().is_protected) continue;
+    (void)co_await client_.insist(
+        {"PATCH", cat("/v1/topics/", run.prefix, queue.name()), R"({"protected":false})"});
+  }
   for (auto queue = queues_.rbegin(); queue != queues_.rend(); ++queue)
     (void)co_await client_.insist(
         {"DELETE", cat("/v1/topics/", run.prefix, queue->name(), "?accept_loss=1")});

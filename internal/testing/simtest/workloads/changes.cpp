@@ -22,6 +22,7 @@ Task<void> Family::remove(Queue& queue) {
 // The model then expects that job to be gone, and all others to stay.
 Task<void> Family::discard(Queue& queue, Job& job, std::string text) {
   const Request request{"POST", cat(path(queue), "/discard?contains=", text)};
+  if (queue.is_protected_from(Loss::discard)) co_return co_await expect_refusal(queue, request);
   for (Patience patience(cluster_, kSettlingTime);;) {
     Reply reply = co_await client_.insist(request);
     if (reply.status == 200 && reply.body["complete"].is_true()) {
@@ -63,6 +64,7 @@ Task<void> Family::purge(Queue& queue) {
   const bool through_sqs = uses("sqs", 50);
   const Request request =
       through_sqs ? sqs(queue, "PurgeQueue") : Request{"POST", path(queue) + "/purge"};
+  if (queue.is_protected_from(Loss::purge)) co_return co_await expect_refusal(queue, request);
   const Reply reply = co_await client_.insist(request);
   if (reply.status != 200)
     co_await client_.give_up(cat("a purge of ", queue.name(), " gets ", reply.text));

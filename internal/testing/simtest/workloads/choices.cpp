@@ -28,6 +28,7 @@ std::span<const SettingChoice> setting_choices() {
       {"fair", {"true", "true", "false"}},
       {"max_in_flight_per_key", {"1", "2", "0"}},
       {"max_rate_per_key", {"2", "20", "0"}},
+      {"protected", {"true", "true", "false"}},
   };
   return kChoices;
 }
@@ -60,6 +61,10 @@ std::span<const FeatureChoice> feature_choices() {
       {"extend", 600'000},
       // operators
       {"dashboard", 250'000},
+      // see is_about_losses()
+      {"no_settings", 200'000},
+      {"short_retention", 120'000},
+      {"no_consent", 600'000},
   };
   return kChoices;
 }
@@ -107,8 +112,20 @@ std::span<const Preset> presets() {
         "wrong_clock", "slow_link"},
        {"seen: an expired record", "seen: a delayed delivery",
         "seen: a step of the clock while its node is down", "seen: late heartbeats"}},
+      {"losses",
+       {"set:protected", "set:fanout_only", "use:no_consent", "use:child", "use:delay_child",
+        "use:reminders", "do:endanger", "do:outlive", "do:purge", "do:relink", "do:recreate",
+        "do:edit"},
+       {"seen: a refusal by protection", "seen: a refused purge of a delay child",
+        "seen: a refusal for lack of consent", "seen: an expired unsettled message",
+        "seen: a refused delay", "seen: a message older than a week"}},
   };
   return kPresets;
+}
+
+bool is_about_losses(std::string_view line) {
+  return line == "set:protected" || line == "use:no_settings" || line == "use:short_retention" ||
+         line == "use:no_consent" || line == "do:endanger" || line == "do:outlive";
 }
 
 bool changes_copies(std::string_view line) {

@@ -34,6 +34,10 @@ struct Preset {
 };
 std::span<const Preset> presets();
 
+// Whether only plans with `option defaults` have that line. Such lines have their own random
+// stream, so they do not change a seed's other lines.
+bool is_about_losses(std::string_view line);
+
 // Whether that line lets a topic have fewer copies than the default.
 bool changes_copies(std::string_view line);
 

@@ -15,7 +15,6 @@ namespace {
 
 TEST(SwarmChoices, EachTopicSetting_HasAGenerator) {
   for (const metastore::TopicSetting& setting : metastore::topic_settings()) {
-    if (setting.name == "protected") continue;  // it only refuses requests, and touches no message
     EXPECT_EQ(std::ranges::count(setting_choices(), setting.name, &SettingChoice::name), 1)
         << setting.name;
   }

@@ -63,6 +63,8 @@ std::span<const Family::Operation> Family::operations() {
        {"POST /children", "GET /children", "DELETE /children/{child}"}},
       {"recreate", 2, &Family::recreate, {"DELETE ", "GET /schema"}, false, 0},
       {"backup", 12, &Family::back_up, {}, false, 1, false},
+      {"endanger", 25, &Family::endanger, {}, false, 1, false},
+      {"outlive", 25, &Family::outlive, {}, false, 0, false},
   };
   return kOperations;
 }

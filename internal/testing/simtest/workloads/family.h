@@ -25,7 +25,9 @@ enum class Phase : std::uint8_t {
   traffic,
   lasting_fault,  // the families work on, and then drain
   healed,         // all families drain
-  restarted       // they compare their topics once more
+  restarted,      // they compare their topics once more
+  before_pause,   // they leave jobs, and all nodes are then paused for days
+  after_pause     // they find those jobs, and drain
 };
 
 class Family {
@@ -46,6 +48,9 @@ class Family {
 
   Family(Cluster& cluster, int number, const Phase& phase);
   Task<void> run();
+  // The work of the last two phases. REQUIRES: run() has ended.
+  Task<void> leave_backlog();
+  Task<void> find_backlog();
   // The phase whose work the family has finished.
   std::optional<Phase> finished() const { return finished_; }
   std::deque<Queue>& queues() { return queues_; }
@@ -98,8 +103,10 @@ class Family {
 
   // topics.cpp
   Members draw_settings(const std::string& name, unsigned percent);
+  Members draw_new_topic(const std::string& name, Members fixed, unsigned attempt);
+  void check_defaults(Queue& queue, const Members& named);
   Task<Queue*> create(std::string name, Members fixed);
-  Task<void> change(Queue& queue, Members patch);
+  Task<void> change(Queue& queue, Members patch, bool accepts_loss = true);
   Task<void> await_topic(Queue& queue);
   Task<void> recreate(Queue&);
   Task<void> create_topics();
@@ -109,6 +116,22 @@ class Family {
   Task<void> shorten_retention(Queue& queue);
   Task<void> grow(Queue& queue);
   Task<void> move(Queue& queue);
+
+  // losses.cpp
+  bool has_defaults() const { return cluster_.plan.option("defaults", 0) != 0; }
+  static bool is_forbidden(const Queue& queue, const Members& patch);
+  // Sends a request that protection forbids. The model goes on to expect all messages.
+  Task<void> expect_refusal(Queue& queue, Request request);
+  Task<void> lift_protection(Queue& queue);
+  Task<void> await_late_attempts();
+  void note_missing_consent(const Reply& reply);
+  // Sends a request that ends the child's link, without accept_loss. Returns whether it may have.
+  Task<bool> unlink_without_consent(std::string target);
+  Task<void> try_forbidden(Queue& queue);
+  Task<void> shorten_without_consent(Queue& queue);
+  Task<void> endanger(Queue& queue);
+  Task<void> send_overlong_delay();
+  Task<void> outlive(Queue&);
 
   // producers.cpp
   Content draw_content(bool through_sqs);
@@ -212,7 +235,7 @@ class Family {
   std::map<const Operation*, std::uint32_t> weights_;  // of the operations that it has
   std::optional<Phase> finished_;
   bool drains_ = false, has_competed_ = false, has_shared_limit_ = false,
-       has_held_slow_jobs_ = false;
+       has_held_slow_jobs_ = false, has_outlived_ = false;
   int backups_ = 0;
 
   std::deque<Queue> queues_;

@@ -87,9 +87,11 @@ Task<void> Outage::create_topics(const JobQueue& queue) {
   co_await create(queue.jobs, settings);
   if (has_retired_ && &queue == &queues_.front()) co_await create(kRetired, settings);
   if (!has_child_) co_return;
-  Members link{{"parent", json::quote(queue.jobs)},
-               {"retention_ms", "604800000"},
-               {"replication_factor", cluster_.joined().size() > 1 ? "3" : "1"}};
+  Members link{{"parent", json::quote(queue.jobs)}};
+  if (cluster_.plan.option("defaults", 0) == 0) {
+    link["retention_ms"] = "604800000";
+    link["replication_factor"] = cluster_.joined().size() > 1 ? "3" : "1";
+  }
   if (random_.below(4) != 0) link["fanout_delay_ms"] = cat(kChildDelay / 1ms);
   co_await create(queue.child, std::move(link));
 }

@@ -236,7 +236,7 @@ Task<void> Family::repeat(Queue&) {
 Task<void> Family::fill(Queue&) {
   const Settings topic = top().settings();
   if (topic.backlog_max == 0 || topic.bytes_max > 0 || topic.fanout_only ||
-      choices_.contains("do:retention"))
+      choices_.contains("do:retention") || has("short_retention"))
     co_return;
   co_await come_to_rest(top());
   const std::uint64_t doubts = top().doubts();

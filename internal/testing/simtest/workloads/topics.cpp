@@ -31,6 +31,7 @@ Settings settings_of(const Json& topic) {
   const auto duration = [&](std::string_view name) { return Time(1ms * topic[name].number()); };
   Settings settings{
       .partitions = topic["partitions"].number(),
+      .copies = std::max<std::int64_t>(1, topic["replication_factor"].number()),
       .in_flight_max = topic["max_in_flight_per_partition"].number(),
       .acked_ahead_max = topic["max_acked_ahead_per_partition"].number(),
       .key_in_flight_max = topic["max_in_flight_per_key"].number(),
@@ -44,13 +45,13 @@ Settings settings_of(const Json& topic) {
       .visibility = duration("visibility_timeout_ms"),
       .window = duration("deduplication_window_ms"),
       .child_delay = duration("fanout_delay_ms"),
-      .retention =
-          duration("retention_ms") > 0s ? std::min(duration("retention_ms"), kLong) : kLong,
+      .retention = duration("retention_ms") > 0s ? duration("retention_ms") : kForever,
       .keep_acked = {},
       .ordered = topic["ordered"].is_true(),
       .fair = topic["fair"].is_true(),
       .paused = topic["paused"].is_true(),
       .fanout_only = topic["fanout_only"].is_true(),
+      .is_protected = topic["protected"].is_true(),
       .text = cat(settings_text(topic), "min_in_sync=", topic["min_in_sync"].raw())};
   if (topic["keep_acked_ms"])
     settings.keep_acked = duration("keep_acked_ms") < 0s ? kLong : duration("keep_acked_ms");
@@ -70,6 +71,32 @@ Members Family::draw_settings(const std::string& name, unsigned percent) {
   return settings;
 }
 
+Members Family::draw_new_topic(const std::string& name, Members fixed, unsigned attempt) {
+  if (has("no_settings")) {
+    fixed.erase("partitions");
+  } else {
+    fixed.merge(draw_settings(name, 80 - 4 * attempt));
+  }
+  if (!fixed.contains("parent")) return fixed;
+  // A short retention that it inherits may not outlast the delays in its parent.
+  if (has_defaults() && attempt >= 10) fixed.try_emplace("retention_ms", "-1");
+  if (!has_defaults() && !fixed.contains("replica")) {
+    // Unless they are drawn, a child has the values of the nodes, as its parent may not.
+    fixed.try_emplace("retention_ms", "604800000");
+    fixed.try_emplace("replication_factor", cluster_.joined().size() > 1 ? "3" : "1");
+  }
+  return fixed;
+}
+
+void Family::check_defaults(Queue& queue, const Members& named) {
+  Settings expected;
+  expected.copies = cluster_.plan.option("nodes", 3) > 1 ? 3 : 1;
+  if (named.contains("parent")) expected = top().settings();
+  if (!named.contains("retention_ms")) queue.created_without_retention(expected);
+  if (!named.contains("replication_factor") && !named.contains("replica"))
+    queue.created_without_copies(expected);
+}
+
 // Only the broker's refusal excludes a combination of settings.
 Task<Queue*> Family::create(std::string name, Members fixed) {
   Queue* dead_letters = nullptr;
@@ -82,16 +109,11 @@ Task<Queue*> Family::create(std::string name, Members fixed) {
   if (!fixed.contains("replica"))
     fixed["partitions"] = cat(chance(name == name_ ? 50 : 80) ? 1 : random_.range(2, 3));
   Reply reply;
+  Members settings;
   bool may_exist = false;
   for (unsigned attempt = 0; reply.status != 201 && reply.status != 200; ++attempt) {
     if (attempt > 20) co_await client_.give_up(cat(name, " cannot be created: ", reply.text));
-    Members settings = fixed;
-    settings.merge(draw_settings(name, 80 - 4 * attempt));
-    if (fixed.contains("parent") && !fixed.contains("replica")) {
-      // Unless they are drawn, a child has the values of the nodes, as its parent may not.
-      settings.try_emplace("retention_ms", "604800000");
-      settings.try_emplace("replication_factor", cluster_.joined().size() > 1 ? "3" : "1");
-    }
+    settings = draw_new_topic(name, fixed, attempt);
     reply = co_await client_.insist({"POST", "/v1/topics", to_json(settings)});
     may_exist |= reply.unsure;  // and the node that is asked may not know that yet
     if (reply.status != 201 && may_exist)
@@ -101,6 +123,7 @@ Task<Queue*> Family::create(std::string name, Members fixed) {
   Queue& queue = queues_.emplace_back(cluster_.judge, name, settings_of(reply.body));
   reported_[&queue] = reply.body;
   audits_[&queue] = {now()};
+  if (has_defaults() && reply.status == 201) check_defaults(queue, settings);
   if (dead_letters != nullptr) queue.send_dead_letters_to(*dead_letters);
   co_await await_topic(queue);
   co_return &queue;
@@ -120,17 +143,22 @@ Task<void> Family::await_topic(Queue& queue) {
   }
 }
 
-Task<void> Family::change(Queue& queue, Members patch) {
-  const Reply reply =
-      co_await client_.insist({"PATCH", path(queue) + "?accept_loss=1", to_json(patch)});
+Task<void> Family::change(Queue& queue, Members patch, bool accepts_loss) {
+  const Request request{"PATCH", path(queue) + (accepts_loss ? "?accept_loss=1" : ""),
+                        to_json(patch)};
+  if (is_forbidden(queue, patch)) co_return co_await expect_refusal(queue, request);
+  const Reply reply = co_await client_.insist(request);
+  note_missing_consent(reply);
   if (reply.status == 200) reported_[&queue] = reply.body;
   if (reply.status != 200 && reply.unsure) {
-    co_await client_.wait(1s);
-    const int node = reply.via;
+    co_await (accepts_loss ? client_.wait(1s) : await_late_attempts());
+    const int node = accepts_loss ? reply.via : -1;
     reported_[&queue] = (co_await client_.insist({"GET", path(queue), {}, node})).body;
   }
   co_await await_topic(queue);
-  queue.changed(settings_of(reported_[&queue]));
+  Settings next = settings_of(reported_[&queue]);
+  if (!accepts_loss) queue.changes_without_consent(next);
+  queue.changed(std::move(next));
 }
 
 Task<void> Family::create_topics() {
@@ -138,13 +166,18 @@ Task<void> Family::create_topics() {
   if (has("schema")) fixed["schema"] = R"({"type":["string","integer"]})";
   top_ = co_await create(name_, std::move(fixed));
   child_due_ = now() + 1s * (has("late_child") ? random_.below(30) : 0);
+  for (Queue& queue : queues_) {
+    if (uses("short_retention", &queue == top_ ? 70 : 30)) co_await shorten_retention(queue);
+  }
 }
 
 // No old message may appear in the new topics.
 Task<void> Family::recreate(Queue&) {
+  for (Queue& queue : queues_) co_await lift_protection(queue);
+  const bool may_lack_top = co_await unlink_without_consent(path(top()));
   for (auto queue = queues_.rbegin(); queue != queues_.rend(); ++queue) {
     const Reply reply = co_await client_.insist({"DELETE", path(*queue) + "?accept_loss=1"});
-    if (reply.status != 204 && !reply.unsure)
+    if (reply.status != 204 && !reply.unsure && !(may_lack_top && &*queue == top_))
       queue->fail(kTrueResponse, "a deletion gets " + reply.text);
   }
   current_ = edited_ = top_ = child_ = nullptr;
@@ -161,7 +194,7 @@ Task<void> Family::create_child() {
   Members link{{"parent", json::quote(name_)}};
   const bool from_earliest = has("from_earliest");
   if (from_earliest) link["from"] = R"("earliest")";
-  if (has("delay_child") && top().settings().retention == kLong) {
+  if (has("delay_child") && top().settings().retention >= kLong) {
     link["fanout_delay_ms"] = one_of<std::string>({"2000", "9000"});
   } else if (cluster_.joined().size() > 1 && has("replica_child")) {
     link["replica"] = "true";
@@ -169,24 +202,27 @@ Task<void> Family::create_child() {
   child_ = co_await create(name_ + "-child", std::move(link));
   linked_at_ = now();
   top().attached(*child_, from_earliest);
+  if (uses("short_retention", 30)) co_await shorten_retention(*child_);
 }
 
 // The child keeps its messages, and gets no later ones until it is attached again.
 Task<void> Family::relink(Queue&) {
   if (child_ == nullptr || reported_[child_]["replica"].is_true()) co_return;
+  const bool attaches = top().child() == nullptr;
+  const std::string detach = cat(path(top()), "/children/", child_->name());
+  if (child_->is_protected_from(Loss::detach))
+    co_return co_await expect_refusal(*child_, {"DELETE", detach + "?accept_loss=1"});
+  const bool may_be_detached = co_await unlink_without_consent(detach);
   co_await audit(top());
   co_await come_to_rest(*child_);
-  const bool attaches = top().child() == nullptr;
   const Members link{{"child", json::quote(child_->name())},
                      {"delay_ms", has("delay_child") ? "2000" : "0"}};
-  const Request request =
-      attaches
-          ? Request{"POST", path(top()) + "/children", to_json(link)}
-          : Request{"DELETE", cat(path(top()), "/children/", child_->name(), "?accept_loss=1")};
+  const Request request = attaches ? Request{"POST", path(top()) + "/children", to_json(link)}
+                                   : Request{"DELETE", detach + "?accept_loss=1"};
   const Reply reply = co_await client_.insist(request);
   // The same retention has also refused any earlier attempt whose outcome is unknown.
   const bool is_too_short = reply.text.find("is too short for") != std::string::npos;
-  if (reply.status >= 300 && (!reply.unsure || is_too_short)) co_return;
+  if (reply.status >= 300 && !may_be_detached && (!reply.unsure || is_too_short)) co_return;
   for (Patience patience(cluster_, kDeliveryTime);;) {
     const Reply children = co_await client_.insist({"GET", path(top()) + "/children"});
     reported_[child_] = (co_await client_.insist({"GET", path(*child_)})).body;
@@ -213,14 +249,19 @@ Task<void> Family::edit(Queue& queue) {
   };
   if (std::ranges::any_of(patch, is_about_failures)) co_await come_to_rest(queue);
   if (patch.empty()) co_return;
-  co_await change(queue, std::move(patch));
+  const bool accepts_loss = !uses("no_consent", 50);
+  co_await change(queue, std::move(patch), accepts_loss);
   edited_ = &queue;
 }
 
 // Only SQS allows a retention that ends during a run.
 Task<void> Family::shorten_retention(Queue& queue) {
   const Members attributes{{"Attributes", R"({"MessageRetentionPeriod":"60"})"}};
-  const Reply reply = co_await client_.insist(sqs(queue, "SetQueueAttributes", attributes));
+  const Request request = sqs(queue, "SetQueueAttributes", attributes);
+  if (queue.settings().retention > 60s && queue.is_protected_from(Loss::shorter_retention))
+    co_return co_await expect_refusal(queue, request);
+  const Reply reply = co_await client_.insist(request);
+  if (reply.unsure && has_defaults()) co_await await_late_attempts();
   if (reply.status != 200 && !reply.unsure) co_return;
   Members patch{{"keep_acked_ms", chance(50) ? "null" : R"("retention")"}};
   co_await client_.wait(1s);

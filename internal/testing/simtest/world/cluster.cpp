@@ -33,7 +33,7 @@ Config config_of(const Cluster& cluster, int node, int founders) {
     config.cluster.peers.push_back({host, host + ":7943"});
     if (i < founders) config.cluster.initial_members.push_back(host);
   }
-  config.topic.default_retention_age_ms = 604'800'000;
+  if (cluster.plan.option("defaults", 0) == 0) config.topic.default_retention_age_ms = 604'800'000;
   config.topic.default_replication_factor = founders > 1 ? 3 : 1;
   const objstore::Settings store = cluster.bucket.settings("s3");
   config.tiering.store = store.store;
@@ -122,6 +122,7 @@ std::shared_ptr<Cluster::Process> Cluster::make_process(int node, Env& env) {
   Config config = config_of(*this, node, founders_);
   node::NodeOptions options;
   options.release = member(node).release;
+  options.generates_master_secret = plan.option("defaults", 0) != 0;
   if (plan.option("knobs", 0) != 0) draw_knobs(sim, config, options);
   options.wrap_dead_letter_target = std::bind_front(plant_in_dead_letters, defect_);
   options.on_freeing = [this, node](const TopicPartition& id, Offset below) {

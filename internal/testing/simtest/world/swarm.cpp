@@ -15,6 +15,9 @@ namespace {
 
 using namespace std::chrono_literals;
 
+// The nodes get this long to elect a leader, and to delete what has expired during a pause.
+constexpr Time kExpiryTime = 15s;
+
 class Run {
  public:
   Run(const sim::Plan& plan, Defect defect, bool echo_log) : cluster_(plan, defect, echo_log) {
@@ -25,6 +28,7 @@ class Run {
 
  private:
   Task<void> direct();
+  Task<void> pause_for_days();
   bool have_finished(Phase phase) const {
     return std::ranges::all_of(families_,
                                [&](const Family& family) { return family.finished() == phase; });
@@ -38,8 +42,28 @@ class Run {
   Client client_{cluster_, "checks"};
   Phase phase_ = Phase::traffic;
   std::deque<Family> families_;
+  Time paused_until_{0};
   bool has_ended_ = false;
 };
+
+// The true time passes, and not only that of the wall clocks. After a mere step of those, the nodes
+// would distrust them, and let nothing expire.
+Task<void> Run::pause_for_days() {
+  phase_ = Phase::before_pause;
+  for (Family& family : families_) cluster_.client_tasks().spawn("family", family.leave_backlog());
+  co_await await_families(phase_);
+  const std::vector<int> nodes = cluster_.joined();
+  const std::size_t incident = cluster_.begin_incident(kSilence, {nodes.begin(), nodes.end()});
+  for (const int node : nodes) cluster_.machine(node).pause();
+  paused_until_ = cluster_.sim.now() + 24h * cluster_.plan.option("paused_days", 0);
+  co_await client_.wait(paused_until_ - cluster_.sim.now());
+  for (const int node : nodes) cluster_.machine(node).resume();
+  co_await client_.wait(kExpiryTime);
+  cluster_.end_incident(incident);
+  phase_ = Phase::after_pause;
+  for (Family& family : families_) cluster_.client_tasks().spawn("family", family.find_backlog());
+  co_await await_families(phase_);
+}
 
 Task<void> Run::direct() {
   co_await operator_.await_founders();
@@ -58,6 +82,7 @@ Task<void> Run::direct() {
   co_await operator_.restart_at_end();
   phase_ = Phase::restarted;
   co_await await_families(Phase::restarted);
+  if (cluster_.plan.option("paused_days", 0) != 0) co_await pause_for_days();
   if (cluster_.plan.option("outage", 0) != 0) co_await recover_from_outage(cluster_);
   co_await operator_.stop_all();
   check_stopped_disks(cluster_);
@@ -70,7 +95,8 @@ RunResult Run::run(const sim::RunRequest& request) {
   cluster_.client_tasks().spawn("run", direct());
   while (!has_ended_ && cluster_.judge.violation().empty()) {
     // A node with a fault may own a partition for only a moment.
-    cluster_.sim.run_for(cluster_.healthy_since() == Time::max() ? 20ms : 100ms);
+    const Time step = cluster_.healthy_since() == Time::max() ? 20ms : 100ms;
+    cluster_.sim.run_for(std::max(step, paused_until_ - cluster_.sim.now()));
     cluster_.observe();
   }
   RunResult result;
@@ -88,10 +114,12 @@ bool favours(const Preset& preset, std::string_view line) {
 
 void draw_family(sim::Plan& plan, const Preset& preset, int family) {
   sim::Rng random(sim::derive(plan.seed, "family", static_cast<std::uint64_t>(family)));
+  sim::Rng of_losses(sim::derive(plan.seed, "family's losses", static_cast<std::uint64_t>(family)));
   const auto choose = [&](std::string_view prefix, std::string_view name, sim::Ppm odds) {
     std::string line = cat(prefix, name);
     const bool is_favourite = favours(preset, line);
-    if (random.chance(is_favourite ? 850'000 : odds))
+    if (is_about_losses(line) && plan.option("defaults", 0) == 0) return;
+    if ((is_about_losses(line) ? of_losses : random).chance(is_favourite ? 850'000 : odds))
       plan.faults.push_back({0, std::move(line), family, is_favourite ? 1 : 0});
   };
   // Most families are plain, and some combine many settings and features.
@@ -167,10 +195,15 @@ sim::Plan swarm_plan_of(std::string_view scenario, std::uint64_t seed) {
   plan.options["knobs"] = random.below(4) == 0 ? 0 : 1;
   plan.options["old_members"] =
       random.below(6) == 0 ? static_cast<std::int64_t>(random.range(1, 3)) : 0;
+  sim::Rng of_losses(sim::derive(seed, "losses"));
+  const bool favours_losses = std::ranges::any_of(preset.favourites, swarm::is_about_losses);
+  const bool has_defaults = favours_losses || (preset.name.empty() && of_losses.below(4) != 0);
+  if (has_defaults) plan.options["defaults"] = 1;
   for (int family = 0; family < plan.option("families", 0); ++family)
     swarm::draw_family(plan, preset, family);
   swarm::draw_actions(plan, preset, random);
   plan.options["outage"] = random.below(8) == 0 ? 1 : 0;
+  if (has_defaults && of_losses.below(favours_losses ? 2 : 4) == 0) plan.options["paused_days"] = 8;
   if (std::ranges::any_of(plan.faults, swarm::needs_copies))
     std::erase_if(plan.faults,
                   [](const sim::Fault& line) { return swarm::changes_copies(line.kind); });
@@ -187,7 +220,12 @@ std::vector<std::string> swarm_marks(std::string_view scenario) {
                                  "seen: a mixed cluster",
                                  "seen: a raise of the feature level under load",
                                  "seen: a drain beside a lasting fault",
-                                 "seen: a recovery from an outage"};
+                                 "seen: a recovery from an outage",
+                                 "seen: an inherited setting",
+                                 "seen: a refusal by protection",
+                                 "seen: a refusal for lack of consent",
+                                 "seen: an expired unsettled message",
+                                 "seen: a message older than a week"};
   for (const swarm::Family::Operation& operation : swarm::Family::operations())
     marks.push_back(cat("operation: ", operation.name));
   return marks;
