@@ -7,6 +7,7 @@ from typing import NamedTuple
 
 import audits
 import consumer
+import losses
 import messages
 import producer
 import topics
@@ -48,6 +49,8 @@ OPTIONAL_OPERATIONS = {
     "keys": Operation(1, audits.check_keys),
     "detach": Operation(0.2, lambda family, _: topics.detach_or_attach(family)),
     "recreate": Operation(0.15, lambda family, _: topics.recreate(family)),
+    "protect": Operation(0.5, losses.try_while_protected),
+    "no_consent": Operation(0.5, lambda family, _: losses.try_without_consent(family)),
     "fill": Operation(0.5, lambda family, _: producer.check_backlog_limit(family)),
 }
 OPERATIONS = BASIC_OPERATIONS | OPTIONAL_OPERATIONS

@@ -38,7 +38,6 @@ class Cluster:
             "NARAD_CLUSTER_SECRET": secrets.token_hex(20),
             "NARAD_TIERING_STORE": str(store),
             "NARAD_TIERING_ROLL_AFTER": rng.choice(["3s", "10s"]),
-            "NARAD_TOPIC_DEFAULT_REPLICATION_FACTOR": str(size),
             "NARAD_REPLICATION_RETURN_AFTER": rng.choice(["3s", "10s", "1m"]),
             "NARAD_REPLICATION_FAILOVER_AFTER": "6s",  # a busy machine must cause no failover
             "NARAD_MOVES_MAX_DISK_PERCENT": "100",

@@ -57,12 +57,25 @@ def create_with_valid_settings(family: Family, name: str, fixed: Json) -> Json:
         body |= draw_settings(family, name, 0.8, ordered="ordered" in body) | fixed
         reply = family.send_with_retries("POST", "/v1/topics", body)
         if reply.status == 201:
+            check_defaults(family, body, reply.body)
             return reply.body
         if reply.uncertain:
             reply = family.send_with_retries("GET", f"/v1/topics/{name}")
             if reply.status == 200:
                 return reply.body
     raise CannotContinueError(f"cannot create {name}: {reply.body}")
+
+
+def check_defaults(family: Family, request: Json, created: Json) -> None:
+    """Checks the retention and the copies of a new topic, unless its request has named them."""
+    expected = {"retention_ms": 0, "replication_factor": 3 if len(family.cluster.members) > 1 else 1}
+    if "parent" in request:
+        expected = {"retention_ms": family.main["retention_ms"], "replication_factor": family.main["replication_factor"] or 1}
+    if request.get("replica"):
+        expected["replication_factor"] = 1
+    for setting, value in expected.items():
+        if setting not in request and created.get(setting, 1) != value:
+            family.findings.add("wrong_default", request["name"], f"{setting} is {created.get(setting)} instead of {value}")
 
 
 def recreate(family: Family) -> None:
