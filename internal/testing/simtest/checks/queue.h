@@ -83,6 +83,9 @@ class Queue {
   void answered_forbidden(const std::string& request, const Response& response);
   // Call it before changed(), if the request has lacked accept_loss.
   void changes_without_consent(const Settings& next);
+  // Only the present retention excuses the loss of later messages.
+  // REQUIRES: the family has drained, and every node knows that retention.
+  void forget_former_retentions();
 
   // ---- responses
   void accepted(const Content& content, const Response& response);

@@ -69,6 +69,12 @@ void Queue::changes_without_consent(const Settings& next) {
   }
 }
 
+void Queue::forget_former_retentions() {
+  if (least_retention_ == settings_.retention) return;
+  least_retention_ = settings_.retention;
+  for (auto& [number, job] : jobs_) job.is_removed = true;  // it may have expired unnoticed
+}
+
 void Queue::check_delay_fits(const Content& content) {
   for (const Queue* queue : {this, child_}) {
     if (queue != nullptr && content.delay >= queue->settings_.retention)

@@ -282,6 +282,16 @@ TEST_F(QueueModel, MessageIsGoneAfterEightDays_OnlyAChosenRetentionExcusesIt) {
   EXPECT_THAT(judge.violation(), HasSubstr("lost: message 1 of jobs"));
 }
 
+TEST_F(QueueModel, RetentionFromBeforeADrain_ExcusesNoLaterLoss) {
+  change([](Settings& settings) { settings.retention = 60s; });
+  change([](Settings& settings) { settings.retention = kForever; });
+  queue.forget_former_retentions();
+  queue.accepted(content(1), response(202));
+  now += 8 * 24h;
+  peek(queue, {});
+  EXPECT_THAT(judge.violation(), HasSubstr("lost: message 1"));
+}
+
 TEST_F(QueueModel, MessageIsGoneShortlyBeforeItsRetention_IsEarly) {
   Settings settings;
   settings.retention = 60s;

@@ -118,7 +118,7 @@ std::span<const Preset> presets() {
         "do:edit"},
        {"seen: a refusal by protection", "seen: a refused purge of a delay child",
         "seen: a refusal for lack of consent", "seen: an expired unsettled message",
-        "seen: a refused delay", "seen: a message older than a week"}},
+        "seen: a refused delay", "seen: a refused child", "seen: a message older than a week"}},
   };
   return kPresets;
 }

@@ -131,6 +131,7 @@ class Family {
   Task<void> shorten_without_consent(Queue& queue);
   Task<void> endanger(Queue& queue);
   Task<void> send_overlong_delay();
+  Task<void> add_child_that_expires();
   Task<void> outlive(Queue&);
 
   // producers.cpp

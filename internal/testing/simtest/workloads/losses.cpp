@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "internal/testing/simtest/workloads/family.h"
+#include "pkg/json/text.h"
 
 namespace narad::simtest::swarm {
 
@@ -102,7 +103,9 @@ Task<void> Family::shorten_without_consent(Queue& queue) {
 
 Task<void> Family::endanger(Queue& queue) {
   const bool is_parent = queue.child() != nullptr;
-  if (choices_.contains("set:protected") && chance(70)) {
+  if (&queue == top_ && uses("reminders", 20)) {
+    co_await add_child_that_expires();
+  } else if (choices_.contains("set:protected") && chance(70)) {
     // The backlog of such a parent is what its child has yet to get.
     if (is_parent && choices_.contains("set:fanout_only") && !queue.settings().is_protected) {
       Members patch{{"fanout_only", "true"}, {"protected", "true"}};
@@ -133,6 +136,31 @@ Task<void> Family::send_overlong_delay() {
   if (reply.status == 400) cluster_.judge.reach.hit("seen: a refused delay");
 }
 
+// A new child must not take a delayed message that it would delete before it is due. To a single
+// node with a wrong clock, the message may be due already.
+Task<void> Family::add_child_that_expires() {
+  if (longest_delay(top()) < kLong || top().settings().fanout_only || reminders_left_ == 0 ||
+      (cluster_.joined().size() == 1 &&
+       std::ranges::count(cluster_.plan.faults, "wrong_clock", &sim::Fault::kind) > 0))
+    co_return;
+  --reminders_left_;
+  std::vector<Content> contents{draw_content(false)};
+  contents.front().delay = 2 * kLong;
+  const std::size_t number = contents.front().number;
+  if (!co_await send(std::move(contents), false)) co_return;
+  co_await audit(top());
+  Job* job = pick(top(), [&](const Job& each) { return each.content.number == number; });
+  if (job == nullptr) co_return;
+  const Members child{{"name", json::quote(name_ + "-brief")},
+                      {"parent", json::quote(name_)},
+                      {"from", R"("earliest")"},
+                      {"retention_ms", cat(kLong / 1ms)}};
+  const Reply reply = co_await client_.insist({"POST", "/v1/topics", to_json(child)});
+  if (reply.status == 201) top().broken(kNotLost, *job, "a new child expires it before it is due");
+  if (reply.unsure) co_await await_late_attempts();
+  if (reply.status == 409) cluster_.judge.reach.hit("seen: a refused child");
+}
+
 // The workers are away for longer than a retention. One job is due shortly before its end.
 Task<void> Family::outlive(Queue&) {
   Time retention = kLong;
@@ -155,6 +183,7 @@ Task<void> Family::outlive(Queue&) {
 
 // It leaves ready and delayed jobs, their copies and dead letters, and no lease.
 Task<void> Family::leave_backlog() {
+  for (Queue& queue : queues_) queue.forget_former_retentions();
   for (int left = 3; left > 0; --left) (void)co_await send();
   co_await audit(top());
   if (top().dead_letters() != nullptr) {
