@@ -128,6 +128,7 @@ class Family {
   // Sends a request that ends the child's link, without accept_loss. Returns whether it may have.
   Task<bool> unlink_without_consent(std::string target);
   Task<void> try_forbidden(Queue& queue);
+  Task<void> fan_out_without_consent();
   Task<void> shorten_without_consent(Queue& queue);
   Task<void> endanger(Queue& queue);
   Task<void> send_overlong_delay();

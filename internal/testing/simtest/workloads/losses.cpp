@@ -87,6 +87,14 @@ Task<bool> Family::unlink_without_consent(std::string target) {
   co_return reply.status < 300 || reply.unsure;
 }
 
+Task<void> Family::fan_out_without_consent() {
+  Members off{{"fanout_only", "false"}, {"protected", "false"}}, on{{"fanout_only", "true"}};
+  co_await change(top(), std::move(off));
+  co_await produce(top());
+  co_await audit(top());
+  co_await change(top(), std::move(on), false);
+}
+
 // A job first gets a wait that outlasts the new retention. If no job is at stake, the change may
 // succeed. It is then taken back, because the family's reminders need a longer retention.
 Task<void> Family::shorten_without_consent(Queue& queue) {
@@ -105,18 +113,15 @@ Task<void> Family::endanger(Queue& queue) {
   const bool is_parent = queue.child() != nullptr;
   if (&queue == top_ && uses("reminders", 20)) {
     co_await add_child_that_expires();
-  } else if (choices_.contains("set:protected") && chance(70)) {
+  } else if (choices_.contains("set:protected") && chance(60)) {
     // The backlog of such a parent is what its child has yet to get.
     if (is_parent && choices_.contains("set:fanout_only") && !queue.settings().is_protected) {
       Members patch{{"fanout_only", "true"}, {"protected", "true"}};
       co_await change(queue, std::move(patch));
     }
     co_await try_forbidden(is_parent && chance(50) ? *child_ : queue);
-  } else if (is_parent && uses("no_consent", 60)) {
-    if (chance(50)) co_return co_await relink(queue);
-    co_await audit(queue);
-    Members patch{{"fanout_only", "true"}};
-    co_await change(queue, std::move(patch), false);
+  } else if (is_parent && uses("no_consent", 70)) {
+    co_await (chance(30) ? relink(queue) : fan_out_without_consent());
   } else if (uses("no_consent", 50)) {
     co_await shorten_without_consent(queue);
   }
