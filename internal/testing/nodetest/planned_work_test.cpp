@@ -397,9 +397,7 @@ TEST_F(PlannedWork, AStoppingOwnerDoesNotKnowWhetherItHasHandedOver_ItConfirmsNo
   auto acking = c.broker(2).settle(parent.name, parent.incarnation, job.handle, SettleMode::ack);
   const auto acked = c.on(2, with_timeout(c.machine(2).env(), 300ms, std::move(acking)));
   ASSERT_FALSE(*stopped);
-  ASSERT_TRUE(acked.has_value());
-  ASSERT_FALSE(*acked);
-  EXPECT_EQ(acked->error().code(), Errc::not_owner) << acked->error().text();
+  EXPECT_FALSE(acked.has_value()) << "the ack must wait for the outcome of the hand-over";
   end_stop(2, stopped);
 }
 
