@@ -347,5 +347,12 @@ TEST(JsonWriterDeathTest, Misuse_Asserts) {
   EXPECT_DEATH(Writer().begin_array().take(), "open bracket");
 }
 
+TEST(JsonCheck, TextInAnotherEncoding_IsRefusedWithThatCause) {
+  const auto cause = [](std::string_view text) { return check(text, 1).error().text(); };
+  EXPECT_TRUE(cause("\ufeff{}").starts_with("it starts with a byte order mark"));
+  EXPECT_TRUE(cause(std::string_view("{\0}\0", 4)).starts_with("line 1: this is not UTF-8"));
+  EXPECT_TRUE(cause("\n\"caf\xe9\"").starts_with("line 2: this is not UTF-8"));
+}
+
 }  // namespace
 }  // namespace narad::json

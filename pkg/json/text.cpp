@@ -20,9 +20,16 @@ bool ends_with_leading_surrogate(std::string_view text) {
          std::string_view("89abAB").find(text[3]) != text.npos;
 }
 
-// `read` is the text before the error.
-Error explain(const error_code& ec, std::string_view read, std::size_t depth_max) {
+// `read` is the part of `text` before the error.
+Error explain(const error_code& ec, std::string_view text, std::string_view read,
+              std::size_t depth_max) {
   namespace bj = boost::json;
+  const Result<std::string_view> decoded = text_of_file(text);
+  if (!decoded) return decoded.error();
+  if (decoded.value().size() != text.size()) {
+    return bad_input(
+        "it starts with a byte order mark, which JSON forbids; save it as UTF-8 without one");
+  }
   const auto here = [&](std::string_view problem) {
     return bad_input(cat(problem, " (byte ", read.size(), ")"));
   };
@@ -58,10 +65,7 @@ Result<void> check(std::string_view text, std::size_t depth_max) {
   boost::json::basic_parser<NullHandler> parser(options);
   error_code ec;
   std::size_t used = parser.write_some(false, text.data(), text.size(), ec);
-  if (ec && without_byte_order_mark(text).size() != text.size())
-    return bad_input(
-        "it starts with a byte order mark, which JSON forbids; save it as UTF-8 without one");
-  if (ec) return explain(ec, text.substr(0, used), depth_max);
+  if (ec) return explain(ec, text, text.substr(0, used), depth_max);
   while (used < text.size() && is_space(text[used])) ++used;
   if (used < text.size()) {
     return Error(Errc::invalid_argument, cat("more text after the value (byte ", used, ")"));
