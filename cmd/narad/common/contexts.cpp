@@ -8,10 +8,10 @@
 #include "cmd/narad/common/file.h"
 #include "cmd/narad/common/terminal.h"
 #include "pkg/base/text.h"
-#include "pkg/base/text_file.h"
 #include "pkg/client/server_url.h"
 #include "pkg/http/ascii.h"
 #include "pkg/json/fields.h"
+#include "pkg/json/relaxed.h"
 #include "pkg/json/text.h"
 #include "pkg/json/writer.h"
 
@@ -58,8 +58,8 @@ std::string encode_contexts(const ContextStore& store) {
   return cat(json::pretty(w.take()).value_or("{}"), "\n");
 }
 
-Result<ContextStore> decode_contexts(std::string text) {
-  NARAD_TRY(auto document, json::Document::parse(std::move(text), json::kBodyDepthMax));
+Result<ContextStore> decode_contexts(std::string_view text) {
+  NARAD_TRY(auto document, json::parse_relaxed(text, json::kBodyDepthMax));
   json::Value root = document.root();
   if (!root.is(json::Kind::object)) return Error(Errc::invalid_argument, "expected an object");
   ContextStore store;
@@ -88,9 +88,7 @@ Result<ContextStore> load_contexts(const std::string& path) {
     if (why == ENOENT || why == ENOTDIR) return ContextStore{};
     return text.error();
   }
-  const auto decoded = text_of_file(text.value());
-  if (!decoded) return decoded.error().with_context(path);
-  auto store = decode_contexts(std::string(decoded.value()));
+  auto store = decode_contexts(text.value());
   if (!store) return store.error().with_context(path);
   return store;
 }

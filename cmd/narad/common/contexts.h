@@ -38,7 +38,7 @@ Result<ContextStore> load_contexts(const std::string& path);
 Result<void> save_contexts(const std::string& path, const ContextStore& store);
 
 std::string encode_contexts(const ContextStore& store);
-Result<ContextStore> decode_contexts(std::string text);
+Result<ContextStore> decode_contexts(std::string_view text);
 
 // Resolves each field separately, from the first source that sets it: the flag, the environment
 // (NARAD_ADDR, NARAD_USER, NARAD_PASS, NARAD_CAFILE), then the context that --ctx names or else the
