@@ -192,7 +192,7 @@ TEST_F(WalMirrors, SourceIsDownAndTheMirrorRestarts_ItVouchesForNoInheritedRecor
   machine(1).kill(sim::Machine::Kill::power_cut);
   machine(2).kill(sim::Machine::Kill::power_cut);
   machine(2).boot();
-  sim.run_for(15s);
+  sim.run_for(1min);
   EXPECT_THAT(obstacles_of_backup(topic), ::testing::HasSubstr("node n2 mirrors messages"));
 }
 

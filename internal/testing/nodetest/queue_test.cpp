@@ -259,13 +259,18 @@ TEST_F(WorkQueue, Purge_SettlesWhatWasAcceptedEvenInAWalAndSurvivesACrash) {
   EXPECT_EQ(delivered, std::set<std::string>{"7"});
 }
 
-TEST_F(WorkQueue, Purge_SurvivesAFailoverAndNeedsEveryNodeUnlessItIsPartial) {
+TEST_F(WorkQueue, Purge_SurvivesAFailoverAndNeedsEveryUnmirroredWalUnlessItIsPartial) {
   begin(3);
   replicate();
   accept(parent, 3);
   EXPECT_EQ(purge().value().messages, 3u);
   lose_owner();
   EXPECT_EQ(progress(parent).backlog, 0u);
+  accept(parent, 1);
+  EXPECT_EQ(purge().value().messages, 1U);
+  metastore::TopicPatch without_mirrors;
+  without_mirrors.min_in_sync = 1;
+  ASSERT_TRUE(c.on(1, c.broker(1).alter_topic(parent.name, without_mirrors)));
   accept(parent, 2);
   const Error refusal = purge().error();
   EXPECT_THAT(refusal.text(), HasSubstr("nothing was purged"));
