@@ -324,6 +324,16 @@ void World::salvage_everything() {
     salvage_offline(*image_of(machine->disk()), paths, false);
   }
   if (any && !deliver_everything()) return;
+  // The old log of a partition that was just reset is quarantined only by the next sweep or commit.
+  bool any_more = false;
+  for (const auto& machine : machines_) {
+    if (std::ranges::count(present_, machine.get()) == 0) continue;
+    for (const QuarantinedCopy& copy : quarantined_on(machine->id())) {
+      salvage_copy(machine->id(), copy);
+      any_more = true;
+    }
+  }
+  if (any_more && !deliver_everything()) return;
   if (fsck_) fsck_->recovered();
   check_all_disks("after the salvage", FsckCheck::Copies::all_salvaged);
 }
