@@ -201,11 +201,11 @@ TEST(Guards, TopicThatThisNodeLearnsOfDuringTheRequest_IsGuardedToo) {
   EXPECT_EQ(f.get("/v1/topics/new").status, 403);
 }
 
-TEST(Guards, TopicList_IsFilteredAfterThePageIsCut) {
+TEST(Guards, TopicList_NamesNoOtherTopicInItsToken) {
   Guarded f;
   f.as("reader");
-  EXPECT_EQ(f.get("/v1/topics?limit=1").body, "{\"next_page_token\":\"bills\",\"topics\":[]}\n");
-  EXPECT_THAT(f.get("/v1/topics?limit=1&page_token=bills").body, HasSubstr(R"("name":"orders")"));
+  EXPECT_THAT(f.get("/v1/topics?limit=1").body,
+              HasSubstr(R"({"next_page_token":"","topics":[{"name":"orders")"));
 }
 
 TEST(Guards, EveryClusterRoute_IsForAdmins) {

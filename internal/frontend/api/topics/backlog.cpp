@@ -9,6 +9,7 @@
 #include "internal/frontend/api/queues/queue_routes.h"
 #include "internal/frontend/api/routes.h"
 #include "internal/frontend/api/status.h"
+#include "internal/frontend/api/topics/topic_page.h"
 #include "pkg/json/writer.h"
 
 namespace narad::api {
@@ -168,17 +169,8 @@ Task<http::Response> list_backlog(Context& context, http::Request request) {
   if (context.options.backlogs == nullptr) {
     co_return http::error_response(503, "this node does not track the backlog of topics");
   }
-  // Fetch one extra row to find out whether there is another page.
-  auto rows =
-      context.broker.view()->topics.after(query.value().page_token, query.value().limit + 1);
-  std::string next;
-  if (rows.size() > query.value().limit) {
-    rows.pop_back();
-    next = rows.back()->topic.name;
-  }
-  std::erase_if(rows, [&](const metastore::TopicRowPtr& row) {
-    return !may_read(call_of(request).caller, row->topic);
-  });
+  const auto [rows, next] =
+      readable_topics(*context.broker.view(), query.value(), call_of(request).caller);
   const messages::BacklogSummary summary = co_await context.options.backlogs->summarize(rows);
   co_return http::json_response(
       200,

@@ -14,6 +14,7 @@
 #include "internal/frontend/api/topics/schema_routes.h"
 #include "internal/frontend/api/topics/settings.h"
 #include "internal/frontend/api/topics/topic_json.h"
+#include "internal/frontend/api/topics/topic_page.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/text.h"
 #include "pkg/base/words.h"
@@ -205,17 +206,8 @@ Task<http::Response> create_topic(Context& context, http::Request request) {
 Task<http::Response> list_topics(Context& context, http::Request request) {
   auto query = parse_list_query(http::Query(request.query()));
   if (!query) co_return fail(context.env.log, "list topics", query.error());
-  const metastore::ViewPtr view = context.broker.view();
-  // Fetch one extra row to find out whether there is another page.
-  auto rows = view->topics.after(query.value().page_token, query.value().limit + 1);
-  std::string next;
-  if (rows.size() > query.value().limit) {
-    rows.pop_back();
-    next = rows.back()->topic.name;
-  }
-  const security::Caller& caller = call_of(request).caller;
-  std::erase_if(rows,
-                [&](const metastore::TopicRowPtr& row) { return !may_read(caller, row->topic); });
+  const auto [rows, next] =
+      readable_topics(*context.broker.view(), query.value(), call_of(request).caller);
   co_return http::json_response(200, topic_list_body(rows, next));
 }
 
