@@ -114,6 +114,15 @@ TEST_F(GuardedLoss, ShorterRetention_CountsOldMessagesThatAChildLacks) {
   EXPECT_THAT(expect_loss(edit(one_hour_), 3), HasSubstr("before being copied to its child audit"));
 }
 
+TEST_F(GuardedLoss, ShorterRetentionOfAChild_CountsDelayedMessagesInItsParent) {
+  create_child("later", 600'000);
+  accept(parent, 2, delayed_by(10h));
+  const std::string target = "/v1/topics/later";
+  EXPECT_THAT(expect_loss(ask(http::Method::patch, target, R"({"retention_ms":7200000})"), 2),
+              HasSubstr("from its parent orders"));
+  EXPECT_TRUE(ask(http::Method::patch, target, R"({"retention_ms":72000000})"));
+}
+
 TEST_F(GuardedLoss, OwnerThatIsDown_KeepsEverythingWithoutConsent) {
   create_child("audit");
   accept(parent, 1);

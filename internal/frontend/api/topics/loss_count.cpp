@@ -29,6 +29,7 @@ class LossCounter {
 
   Task<TopicLoss> run() {
     if (risk_.retention_ms) co_await count_expiring_messages();
+    if (risk_.parent) co_await count_delayed_in_parent();
     if (risk_.starts_fanout_only) co_await count_backlog();
     if (risk_.retention_ms || !risk_.unlinked_children.empty()) {
       // This comes before the lags, which include only committed messages.
@@ -73,14 +74,28 @@ class LossCounter {
     for (const std::string& obstacle : backlog.value().obstacles) add_doubt(obstacle);
   }
 
-  Task<std::vector<ChildLag>> reported_lags() {
+  Task<std::vector<ChildLag>> reported_lags(std::string parent) {
     for (const Deadline until = Deadline::after(context_.env, kLagReportWait);;) {
-      std::vector<ChildLag> lags =
-          co_await context_.fanout->lag(context_.broker.view(), topic_.name);
+      std::vector<ChildLag> lags = co_await context_.fanout->lag(context_.broker.view(), parent);
       if (std::ranges::all_of(lags, &ChildLag::complete) || until.passed(context_.env))
         co_return lags;
       co_await sleep_for(context_.env, kLagReportPause);
     }
+  }
+
+  // A copy keeps the due time of its original, and so may expire before that.
+  Task<void> count_delayed_in_parent() {
+    const std::string& parent = risk_.parent->topic.name;
+    // This comes first, because it waits for the messages that are still in a WAL.
+    const std::chrono::milliseconds needed = co_await queues().retention_needed(risk_.parent);
+    const std::vector<ChildLag> lags = co_await reported_lags(parent);
+    const auto lag = std::ranges::find(lags, topic_.name, &ChildLag::child);
+    if (lag == lags.end()) co_return;
+    if (!lag->complete()) add_doubt(cat("its lag behind its parent ", parent, " is unknown"));
+    if (needed.count() - topic_.fanout_delay_ms < risk_.retention_ms) co_return;
+    add_messages(lag->messages(), cat("up to ", counted(lag->messages(), "message"),
+                                      " that it has yet to get from its parent ", parent,
+                                      " would expire before being due"));
   }
 
   Task<void> count_uncopied() {
@@ -90,7 +105,7 @@ class LossCounter {
       auto read = co_await context_.broker.partial_partition_stats(topic_.name, std::nullopt);
       if (read) stats = std::move(read.value());
     }
-    const std::vector<ChildLag> lags = co_await reported_lags();
+    const std::vector<ChildLag> lags = co_await reported_lags(topic_.name);
     for (const ChildLag& lag : lags) {
       if (std::ranges::count(risk_.unlinked_children, lag.child) > 0) {
         add_messages(lag.messages(),

@@ -23,6 +23,8 @@ std::vector<LossRisk> loss_risks(const metastore::State& before, const metastore
     if (const Topic* changed = same_topic_in(after, row->topic)) {
       if (metastore::shortens_retention(row->topic, changed->retention_ms))
         risk.retention_ms = changed->retention_ms;
+      if (risk.retention_ms && !changed->replica && !changed->parent.empty())
+        risk.parent = before.topics.get(changed->parent);
       risk.starts_fanout_only = changed->fanout_only && !row->topic.fanout_only;
     }
     for (const metastore::TopicRow* child : metastore::children_of(before, *row)) {

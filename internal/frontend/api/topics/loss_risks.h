@@ -19,6 +19,7 @@ struct LossRisk {
   bool starts_fanout_only = false;                   // which settles the topic's backlog
   std::vector<std::string> unlinked_children = {};   // they never get what they lack
   std::vector<std::string> remaining_children = {};  // set only together with `retention_ms`
+  metastore::TopicRowPtr parent = {};                // likewise; it has messages for the topic
 };
 
 // Returns the topics that have a risk, by name. The deletion of a topic names its own backlog,
