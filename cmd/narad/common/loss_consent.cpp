@@ -4,6 +4,7 @@
 
 #include "cmd/narad/common/operator.h"
 #include "pkg/base/text.h"
+#include "pkg/base/words.h"
 #include "pkg/reasons/reasons.h"
 
 namespace narad::cli {
@@ -29,7 +30,13 @@ Task<Result<client::Answer>> LossConsent::call(client::Success success, http::Me
     NARAD_CO_TRY(ask(cat(answer.error().text(), "\n")));
   }
   target += "?accept_loss=true";
-  co_return co_await s_.client.call(success, method, std::move(target), std::move(body), type);
+  auto accepted =
+      co_await s_.client.call(success, method, std::move(target), std::move(body), type);
+  // A response with a body has warnings of its own.
+  const std::uint64_t lost = answer.error().number_of(reasons::kLossNotAccepted);
+  if (accepted && accepted.value().body.empty() && lost > 0)
+    print_err(s_.terminal, cat("warning: gave up ", counted(lost, "unsettled message"), "\n"));
+  co_return accepted;
 }
 
 }  // namespace narad::cli
