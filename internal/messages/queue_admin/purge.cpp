@@ -142,7 +142,11 @@ Task<Result<messages::PurgeReport>> Service::purge(metastore::TopicRowPtr row,
                                                    messages::PurgeRequest request) {
   const Topic& topic = row->topic;
   // This node must know every member, and afterwards every partition that has got a message.
-  NARAD_CO_TRY(co_await uses_.broker.catch_up());
+  if (const Result<void> current = co_await uses_.broker.catch_up(); !current) {
+    co_return current.error()
+        .with_text(cat(current.error().text(), "; nothing was purged: try again later"))
+        .with_reason(reasons::kNothingChanged);
+  }
   if (!request.dry_run) {
     NARAD_CO_TRY(check_protection(topic, metastore::check_protection_of_purge));
   }
