@@ -67,6 +67,7 @@ class ClusterPlane final : public raftnode::Transport,
     disk_faults_ = std::move(faults);
   }
   void report_store_fault(std::function<std::string()> fault) { store_fault_ = std::move(fault); }
+  const std::string& boot_id() const { return boot_id_; }
   // Sets the source of Member::outlived.
   void report_outlived(std::function<RaftIndex()> outlived) { outlived_ = std::move(outlived); }
   metastore::Forwarder& forwarder() { return forwarder_; }

@@ -417,7 +417,7 @@ Result<void> Node::Impl::serve_peers() {
   admin::MemberBarrier::add_route(plane->server(), *metastore);
   restore = std::make_unique<rollback_watch::RestoreWatch>(
       env, rollback_watch::RestoreWatch::Parts{*data, *metastore, *partitions, *ingress,
-                                               plane->caller()});
+                                               plane->caller(), plane->boot_id()});
   restore->add_routes(plane->server());
   notifier = std::make_unique<broker::LongPollNotifier>(env, plane->owners(), *partitions);
   NARAD_TRY(plane->listen(*local, *notifier, move_handlers()));
@@ -568,14 +568,16 @@ Result<void> Node::Impl::may_mirror() {
   return ok();
 }
 
-// An empty mirror proves nothing if this node may have lost its files unnoticed by the cluster.
-Task<Result<std::uint64_t>> Node::Impl::await_mirror(wire::WalWaitCall call) {
+Task<Result<wire::MirrorReport>> Node::Impl::await_mirror(wire::MirrorQuery query) {
   const auto self = metastore->view()->members.get(node_id());
   if (!mirrors || !self || self->disks.empty() || self->disks.front() != data->disks().front().id)
     co_return Error(Errc::unavailable, "the cluster has not recorded its first disk");
-  if (!restore || !restore->found_no_loss())
-    co_return Error(Errc::unavailable, "it may have been restored from a snapshot");
-  co_return co_await mirrors->await_dispatched(std::move(call));
+  const std::optional<RaftIndex> restarted_at = restore ? restore->restarted_at() : std::nullopt;
+  if (!restarted_at)
+    co_return Error(Errc::unavailable, "it is starting, or was restored from a snapshot");
+  wire::WalWaitCall call{query.topic, query.incarnation, query.wait_ms};
+  NARAD_CO_TRY(const std::uint64_t files, co_await mirrors->await_dispatched(std::move(call)));
+  co_return wire::MirrorReport{files, *restarted_at, restore->dispatched_at(query.absent)};
 }
 
 void Node::Impl::open_monitor() {

@@ -77,7 +77,7 @@ struct Node::Impl {
   void open_replication();
   Task<Result<void>> open_ingress();
   Result<void> may_mirror();
-  Task<Result<std::uint64_t>> await_mirror(wire::WalWaitCall call);
+  Task<Result<wire::MirrorReport>> await_mirror(wire::MirrorQuery query);
   void open_monitor();
   Task<void> start_upkeep();
   void open_plans();

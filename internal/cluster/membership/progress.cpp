@@ -78,7 +78,20 @@ void WitnessedProgress::take(const std::string& node, wire::Progress report,
   std::erase_if(nodes_, [&](const auto& item) { return !state.members.contains(item.first); });
   Record& record = nodes_[node];
   if (report.generation < record.latest.generation) return;
-  if (report.generation > record.latest.generation) record = {};
+  if (report.generation > record.latest.generation) {
+    const bool is_same_wal = report.node.disk == record.latest.node.disk;
+    const RaftIndex dispatched = is_same_wal ? record.dispatched_at : RaftIndex(0);
+    record = {};
+    record.dispatched_at = dispatched;
+  }
+  const auto is_dispatched = [&](const wire::NodeProgress& then) {
+    if (report.node.wal_dispatched < then.wal_end) return false;
+    record.dispatched_at = std::max(record.dispatched_at, then.raft_index);
+    return true;
+  };
+  if (record.awaited && is_dispatched(*record.awaited)) record.awaited.reset();
+  if (report.node.wal_end != Sequence(0) && !record.awaited && !is_dispatched(report.node))
+    record.awaited = report.node;
   for (wire::PartitionProgress& progress : std::exchange(report.partitions, {})) {
     const TopicPartition id = progress.partition;
     record.partitions.insert_or_assign(id, std::move(progress));
@@ -102,6 +115,11 @@ wire::Progress WitnessedProgress::recall(const std::string& node,
     if (same_ownership(state, node, progress) != nullptr) all.partitions.push_back(progress);
   }
   return all;
+}
+
+RaftIndex WitnessedProgress::dispatched_at(const std::string& node) const {
+  const auto found = nodes_.find(node);
+  return found == nodes_.end() ? RaftIndex(0) : found->second.dispatched_at;
 }
 
 bool is_newer(const wire::Progress& a, const wire::Progress& b) {

@@ -69,10 +69,15 @@ class WitnessedProgress {
   void take(const std::string& node, wire::Progress report, const metastore::State& state);
   // Returns the progress of `node` in the partitions that it still owns.
   wire::Progress recall(const std::string& node, const metastore::State& state) const;
+  // Returns an entry such that `node` has dispatched all that its WAL held when it had applied that
+  // entry, or 0.
+  RaftIndex dispatched_at(const std::string& node) const;
 
  private:
   struct Record {
-    wire::Progress latest;  // without partitions
+    RaftIndex dispatched_at{0};
+    std::optional<wire::NodeProgress> awaited;  // the oldest report whose WAL is not dispatched
+    wire::Progress latest;                      // without partitions
     std::map<TopicPartition, wire::PartitionProgress> partitions;
     metastore::Versions pruned_at;
   };

@@ -65,5 +65,25 @@ TEST(LostProgress, ShorterLogs_AreDescribedWithTheirRanges) {
             "Raft entries");
 }
 
+TEST(WitnessedWal, Reports_ProveAnEntryOnceTheRecordsOfItsTimeAreDispatched) {
+  metastore::State state;
+  metastore::Member member;
+  member.id = "n1";
+  state.members.put(std::make_shared<const metastore::Member>(member));
+  WitnessedProgress witness;
+  const auto after = [&](RaftIndex generation, wire::NodeProgress node) {
+    witness.take("n1", {generation, 1, std::move(node)}, state);
+    return witness.dispatched_at("n1").value();
+  };
+  const RaftIndex first(1);
+  EXPECT_EQ(after(first, {"d", 1, RaftIndex(5), Sequence(0), Sequence(0)}), 0U) << "not open";
+  EXPECT_EQ(after(first, {"d", 1, RaftIndex(10), Sequence(7), Sequence(3)}), 0U);
+  EXPECT_EQ(after(first, {"d", 1, RaftIndex(20), Sequence(9), Sequence(6)}), 0U);
+  EXPECT_EQ(after(first, {"d", 1, RaftIndex(30), Sequence(9), Sequence(7)}), 10U);
+  EXPECT_EQ(after(first, {"d", 1, RaftIndex(40), Sequence(9), Sequence(9)}), 40U);
+  EXPECT_EQ(after(RaftIndex(50), {"d", 1, RaftIndex(50), Sequence(11), Sequence(9)}), 40U);
+  EXPECT_EQ(after(RaftIndex(60), {"new", 2, RaftIndex(60), Sequence(2), Sequence(1)}), 0U);
+}
+
 }  // namespace
 }  // namespace narad::cluster

@@ -149,11 +149,4 @@ inline constexpr Rpc<wire::WalWaitCall, std::uint64_t> kWalWait{
     {wire::encode, wire::decode_wal_wait},
     kCountBody};
 
-// The same for the records that the node mirrors, with a wait of at most 5 s. It needs feature
-// level 15.
-inline constexpr Rpc<wire::WalWaitCall, std::uint64_t> kMirrorWait{
-    {.path = "/peer/v1/mirror/wait", .lane = Lane::data, .deadline = std::chrono::seconds(7)},
-    {wire::encode, wire::decode_wal_wait},
-    kCountBody};
-
 }  // namespace narad::broker::rpc

@@ -1,5 +1,6 @@
 #include "internal/messages/queue_admin/absent_wal.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -25,6 +26,23 @@ Result<void> check_mirrors_cover(const metastore::State& state, const Topic& top
     return doubt("the messages from before the topic's min_in_sync was raised have no mirrors");
   const std::vector<std::string> lost = metastore::lost_partners(state, *member);
   if (!lost.empty()) return doubt(cat(joined(lost), " may have lost the other copies"));
+  return ok();
+}
+
+Result<void> check_mirror_reports(const std::map<std::string, wire::MirrorReport>& reports) {
+  RaftIndex dispatched_at{0};
+  for (const auto& [node, report] : reports) {
+    if (report.files > 0)
+      return Error(Errc::unavailable,
+                   cat("node ", node, " mirrors messages that are not dispatched"));
+    dispatched_at = std::max(dispatched_at, report.absent_dispatched_at);
+  }
+  for (const auto& [node, report] : reports) {
+    if (report.restarted_at > dispatched_at)
+      return Error(Errc::unavailable,
+                   cat("node ", node, " has restarted since, and cannot prove that it has kept ",
+                       "every copy"));
+  }
   return ok();
 }
 

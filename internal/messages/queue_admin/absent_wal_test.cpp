@@ -55,5 +55,14 @@ TEST_F(AbsentWal, NoOtherMember_IsInDoubt) {
   EXPECT_THAT(doubt(), ::testing::HasSubstr("no mirrors"));
 }
 
+TEST(MirrorReports, RestartedMirror_CountsOnlyIfSomeMemberSawTheWalDispatchedSince) {
+  const auto check = [](RaftIndex dispatched_at) {
+    return check_mirror_reports(
+        {{"n2", {0, RaftIndex(20), RaftIndex(0)}}, {"n3", {0, RaftIndex(0), dispatched_at}}});
+  };
+  EXPECT_THAT(check(RaftIndex(19)).error().text(), ::testing::HasSubstr("n2 has restarted"));
+  EXPECT_TRUE(check(RaftIndex(20)));
+}
+
 }  // namespace
 }  // namespace narad::queue_admin

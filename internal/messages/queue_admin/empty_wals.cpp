@@ -7,17 +7,12 @@
 #include "internal/messages/broker/owner_calls.h"
 #include "internal/messages/broker/remote_owners.h"
 #include "internal/messages/queue_admin/absent_wal.h"
+#include "internal/messages/queue_admin/mirror_call.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
 #include "pkg/base/words.h"
 
 namespace narad::queue_admin {
-namespace {
-
-// A mirror takes over after 3 s.
-constexpr std::chrono::milliseconds kMirrorWaitMax = std::chrono::seconds(5);
-
-}  // namespace
 
 Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWaitCall call) {
   NARAD_CO_TRY(owners_.check_reachable(node));
@@ -29,10 +24,11 @@ Task<Result<std::uint64_t>> Service::wait_for_wal(std::string node, wire::WalWai
                                        wait + margin);
 }
 
-Task<Result<std::uint64_t>> Service::wait_for_mirror(std::string node, wire::WalWaitCall call) {
+Task<Result<wire::MirrorReport>> Service::wait_for_mirror(std::string node,
+                                                          wire::MirrorQuery query) {
   NARAD_CO_TRY(owners_.check_reachable(node));
-  if (node == node_id_) co_return co_await uses_.wal.wait_for_mirror(std::move(call));
-  co_return co_await uses_.remote->ask(std::move(node), broker::rpc::kMirrorWait, std::move(call));
+  if (node == node_id_) co_return co_await uses_.wal.wait_for_mirror(std::move(query));
+  co_return co_await uses_.remote->ask(std::move(node), kMirrorWait, std::move(query));
 }
 
 // Any member can be the one mirror of a message, so every other member must respond.
@@ -40,21 +36,22 @@ Task<Result<void>> Service::vouch_for(const Topic& topic, std::string absent,
                                       std::chrono::milliseconds wait) {
   const metastore::ViewPtr view = uses_.metastore.view();
   NARAD_CO_TRY(check_mirrors_cover(*view, topic, absent));
-  const wire::WalWaitCall call{topic.name, topic.incarnation,
-                               static_cast<std::uint32_t>(std::min(wait, kMirrorWaitMax).count())};
+  const auto wait_ms = std::min<std::int64_t>(wait.count(), wire::kMirrorWaitMillisMax);
+  const wire::MirrorQuery query{topic.name, topic.incarnation, static_cast<std::uint32_t>(wait_ms),
+                                absent};
   ConcurrentTasks calls(env_);
-  std::map<std::string, ConcurrentTasks::Slot<Result<std::uint64_t>>> answers;
+  std::map<std::string, ConcurrentTasks::Slot<Result<wire::MirrorReport>>> answers;
   view->members.for_each([&](const auto& member) {
-    if (member->id != absent) answers[member->id] = calls.add(wait_for_mirror(member->id, call));
+    if (member->id != absent) answers[member->id] = calls.add(wait_for_mirror(member->id, query));
   });
   co_await calls.run();
+  std::map<std::string, wire::MirrorReport> reports;
   for (const auto& [node, answer] : answers) {
-    const Result<std::uint64_t>& left = answer->value();
-    if (!left) co_return left.error().with_context(cat("node ", node, " cannot vouch for it"));
-    if (left.value() > 0)
-      co_return Error(Errc::unavailable,
-                      cat("node ", node, " mirrors messages that are not dispatched"));
+    const Result<wire::MirrorReport>& report = answer->value();
+    if (!report) co_return report.error().with_context(cat("node ", node, " cannot vouch for it"));
+    reports.emplace(node, report.value());
   }
+  NARAD_CO_TRY(check_mirror_reports(reports));
   // A mirror may have registered another disk since the first check.
   NARAD_CO_TRY(co_await uses_.broker.catch_up());
   co_return check_mirrors_cover(*uses_.metastore.view(), topic, absent);

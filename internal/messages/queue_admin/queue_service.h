@@ -126,7 +126,7 @@ class Service final : public messages::Queues {
   // Checks the topic as it is now. Call it after a barrier.
   Result<void> check_protection(const Topic& topic, ProtectionRule rule) const;
   Task<Result<std::uint64_t>> wait_for_wal(std::string node, wire::WalWaitCall call);
-  Task<Result<std::uint64_t>> wait_for_mirror(std::string node, wire::WalWaitCall call);
+  Task<Result<wire::MirrorReport>> wait_for_mirror(std::string node, wire::MirrorQuery query);
   // Succeeds if the other members prove that each message of the topic that `absent` has confirmed
   // is dispatched.
   Task<Result<void>> vouch_for(const Topic& topic, std::string absent,

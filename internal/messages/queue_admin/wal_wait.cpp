@@ -4,13 +4,14 @@
 #include "internal/messages/broker/owner_calls.h"
 #include "internal/messages/dispatch/dispatcher.h"
 #include "internal/messages/ingress/ingress.h"
+#include "internal/messages/queue_admin/mirror_call.h"
 #include "pkg/async/timeout.h"
 
 namespace narad::queue_admin {
 
 void WalWait::add_routes(peer::Server& server) {
   peer::serve(server, broker::rpc::kWalWait, std::bind_front(&WalWait::wait, this));
-  peer::serve(server, broker::rpc::kMirrorWait, std::bind_front(&WalWait::wait_for_mirror, this));
+  peer::serve(server, kMirrorWait, std::bind_front(&WalWait::wait_for_mirror, this));
 }
 
 Task<Result<std::uint64_t>> WalWait::wait(wire::WalWaitCall call) {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 
+#include "internal/core/wire/mirror_messages.h"
 #include "internal/core/wire/queue_messages.h"
 #include "pkg/async/task.h"
 #include "pkg/env/env.h"
@@ -22,7 +23,7 @@ namespace narad::queue_admin {
 
 class WalWait {
  public:
-  using Wait = std::function<Task<Result<std::uint64_t>>(wire::WalWaitCall)>;
+  using Wait = std::function<Task<Result<wire::MirrorReport>>(wire::MirrorQuery)>;
 
   // `ingress` outlives this object. `dispatcher` returns null until there is one.
   WalWait(Env& env, const ingress::Ingress& ingress,
@@ -37,9 +38,9 @@ class WalWait {
   void add_routes(peer::Server& server);
   // See wire::WalWaitCall. Fails with unavailable if the WAL is not open.
   Task<Result<std::uint64_t>> wait(wire::WalWaitCall call);
-  // The same for the records that this node mirrors. The result is 0 only if none is left.
-  Task<Result<std::uint64_t>> wait_for_mirror(wire::WalWaitCall call) const {
-    return mirror_wait_(std::move(call));
+  // The same for the records that this node mirrors.
+  Task<Result<wire::MirrorReport>> wait_for_mirror(wire::MirrorQuery query) const {
+    return mirror_wait_(std::move(query));
   }
 
  private:

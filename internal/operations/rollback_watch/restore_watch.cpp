@@ -57,13 +57,14 @@ bool hwm_file_reaches(FileSystem& fs, const std::string& directory,
 
 RestoreWatch::RestoreWatch(Env& env, Parts parts)
     : env_(env),
-      parts_(parts),
+      parts_(std::move(parts)),
       found_node_(node_progress()),
       recalls_(env, [this](std::string node, Nanos deadline) {
         return recall_from(std::move(node), deadline);
       }) {
   // Entries that are in the log and not applied yet are not lost.
   found_node_.raft_index = RaftIndex(parts_.metastore.raft_status().last.value());
+  if (parts_.data.identity().cluster_id == 0) restarted_at_ = RaftIndex(0);
 }
 
 Task<void> RestoreWatch::stop() { return recalls_.stop(); }
@@ -212,6 +213,10 @@ Task<Result<wire::PartitionProgress>> RestoreWatch::find(wire::PartitionProgress
 
 Task<void> RestoreWatch::report() {
   const metastore::ViewPtr view = parts_.metastore.view();
+  const metastore::Member* row = view->members.find(self());
+  // Every member reports after a change of the members, so some report has this entry.
+  if (!restarted_at_ && row != nullptr && row->boot_id == parts_.boot_id)
+    restarted_at_ = row->changed_at;
   for (const auto& list : {parts_.partitions.open_now(), parts_.partitions.followed_now()}) {
     for (const auto& partition : list) {
       // An open partition may have moved away and not be closed yet.

@@ -30,6 +30,7 @@ class RestoreWatch {
     storage::Partitions& partitions;
     const ingress::Ingress& ingress;
     peer::Caller& peers;
+    std::string boot_id;
   };
   // Notes where the Raft log and the ingress WAL end. REQUIRES: the node does not serve peers or
   // clients yet, and has opened no partition.
@@ -46,8 +47,13 @@ class RestoreWatch {
 
   // Describes the loss for /readyz; empty if none was found. It stays until the process ends.
   const std::string& trouble() const { return trouble_; }
-  // Whether the check has ended without finding a loss.
-  bool found_no_loss() const { return checked_ && trouble_.empty(); }
+  // Returns an entry that follows the end of this node's earlier processes, or 0 if no earlier
+  // process was a member. It is unset until that is known, and if the node has lost data.
+  std::optional<RaftIndex> restarted_at() const {
+    return checked_ && trouble_.empty() ? restarted_at_ : std::nullopt;
+  }
+  // See WitnessedProgress.
+  RaftIndex dispatched_at(const std::string& node) const { return witnessed_.dispatched_at(node); }
 
  private:
   // How far a witness has received this node's progress.
@@ -76,6 +82,7 @@ class RestoreWatch {
   std::map<TopicPartition, wire::PartitionProgress> found_;
   bool checked_ = false;
   std::string trouble_;
+  std::optional<RaftIndex> restarted_at_;
 
   RaftIndex generation_{0};
   cluster::OwnProgress own_;

@@ -95,23 +95,16 @@ struct Indexed {
   Contents contents;
   std::uint64_t bytes = 0;
   std::size_t damaged_bytes = 0;
-  bool has_torn_end = false;  // from a power cut, or from damage to the last record
-  std::size_t intact = 0;     // the records that a compaction has read
+  std::size_t intact = 0;  // the records that a compaction has read
 };
 
 Result<Indexed> index_stored(FileSystem& fs, const std::string& path, OriginId origin) {
   NARAD_TRY(const Bytes bytes, read_stored(fs, path));
   NARAD_TRY(const FileHeader header, decode_file_header(origin, bytes));
   Indexed out{header.source, {}, bytes.size()};
-  const ByteView records = ByteView(bytes).subspan(header.bytes);
-  std::size_t intact_bytes = 0;
   out.damaged_bytes =
-      scan_records(origin, records, [&](const ingress::Frame& frame, ByteView record) {
-        out.contents.add(frame);
-        intact_bytes += record.size();
-      });
-  const ByteView rest = records.subspan(intact_bytes + out.damaged_bytes);
-  out.has_torn_end = std::ranges::any_of(rest, [](auto byte) { return byte != decltype(byte){}; });
+      scan_records(origin, ByteView(bytes).subspan(header.bytes),
+                   [&](const ingress::Frame& frame, ByteView) { out.contents.add(frame); });
   return out;
 }
 
@@ -299,7 +292,6 @@ Task<Result<void>> Store::index(Stream& stream, StoredFilePtr file) {
     return index_stored(fs, path, origin);
   };
   NARAD_CO_TRY(Indexed found, co_await blocking(env_, "mirror read", std::move(job)));
-  file->is_damaged = found.damaged_bytes != 0 || found.has_torn_end;
   if (found.damaged_bytes != 0) {
     // Operator: The damaged records are lost only if the accepting node and every other mirror lost
     // them too. Unless there was a power cut, check the disk.

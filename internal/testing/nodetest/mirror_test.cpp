@@ -196,17 +196,37 @@ TEST_F(WalMirrors, SourceIsDownAndTheMirrorRestarts_ItVouchesForNoInheritedRecor
   EXPECT_THAT(obstacles_of_backup(topic), ::testing::HasSubstr("node n2 mirrors messages"));
 }
 
-TEST_F(WalMirrors, SourceIsDownAndTheMirrorHasADamagedFile_NobodyVouchesForIt) {
-  source_stuck = mirror_stuck = true;
+TEST_F(WalMirrors, SourceIsDownAndAFileOfTheRunningMirrorIsDamaged_NobodyVouchesForIt) {
+  source_stuck = true;
   ASSERT_TRUE(produce(topic, "the only job"));
-  machine(1).kill(sim::Machine::Kill::process_exit);
-  machine(2).kill(sim::Machine::Kill::process_exit);
   const std::string name = machine(2).disk().list("/data/mirror").value().at(0);
   ASSERT_TRUE(machine(2).disk().corrupt("/data/mirror/" + name, 60, std::byte{1}));
-  mirror_stuck = false;
-  machine(2).boot();
+  machine(1).kill(sim::Machine::Kill::process_exit);
   sim.run_for(2min);
   EXPECT_THAT(obstacles_of_backup(topic), ::testing::HasSubstr("a damaged mirror file"));
+}
+
+TEST_F(WalMirrors, SourceIsDownAndTheMirrorLosesItsFilesWhileStopped_NobodyVouchesForIt) {
+  source_stuck = true;
+  ASSERT_TRUE(produce(topic, "the only job"));
+  machine(2).kill(sim::Machine::Kill::process_exit);
+  machine(2).disk().process_restart();
+  ASSERT_TRUE(remove_tree(machine(2).disk(), "/data/mirror"));
+  machine(2).boot();
+  sim.run_for(30s);
+  machine(1).kill(sim::Machine::Kill::process_exit);
+  sim.run_for(1min);
+  EXPECT_THAT(obstacles_of_backup(topic), ::testing::HasSubstr("node n2 has restarted"));
+}
+
+TEST_F(WalMirrors, MirrorHasRestartedLongBeforeTheSourceWentDown_ItVouches) {
+  ASSERT_TRUE(produce(topic, "a"));
+  machine(2).kill(sim::Machine::Kill::process_exit);
+  machine(2).boot();
+  sim.run_for(30s);
+  machine(1).kill(sim::Machine::Kill::process_exit);
+  sim.run_for(1min);
+  EXPECT_EQ(obstacles_of_backup(topic), "");
 }
 
 TEST_F(WalMirrors, SourceIsDownAndTheMirrorReturnsWithAnEmptyDisk_NobodyVouchesForIt) {
