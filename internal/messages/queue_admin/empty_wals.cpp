@@ -10,6 +10,7 @@
 #include "internal/messages/queue_admin/mirror_call.h"
 #include "internal/messages/queue_admin/queue_service.h"
 #include "pkg/async/concurrent_tasks.h"
+#include "pkg/base/text.h"
 #include "pkg/base/words.h"
 
 namespace narad::queue_admin {

@@ -143,6 +143,7 @@ export function deleteTopic({sources}, queue) {
     refreshTopics(sources);
     go('queues');
     showOutcome('good', `Deleted ${name}.`, unaware
-      ? [`These members did not confirm the deletion, and may accept and then discard messages for this name until they reach the leader: ${unaware}.`] : []);
+      ? ['These members did not confirm the deletion, and may accept and then discard messages for this name until they reach the ' +
+        `leader: ${unaware}.`] : []);
   });
 }

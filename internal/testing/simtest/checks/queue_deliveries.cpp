@@ -121,7 +121,7 @@ std::vector<Lease> Queue::delivered(const std::vector<Sighting>& batch, const Re
   if ((settings_.partitions > 1 || settings_.fair) && !consumes_.empty() &&
       consumes_.back().span.to + 1s > response.span.from)
     is_alone = false;
-  // A consume that has waited for an owner may have repeated its call, and revoked the first leases.
+  // A consume that has waited for an owner may have repeated its call, and revoked the first one.
   if (response.span.to - response.span.from > 1s && judge_.has_failure_in(response.span))
     is_alone = false;
   consumes_.push_back({Moment::Of::consume, response.span, response.via});
