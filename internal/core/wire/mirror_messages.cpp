@@ -8,7 +8,7 @@ namespace {
 constexpr std::size_t kMirrorBodyBytesMax = 4096;
 
 void describe_mirror_query(MirrorQuery& m, json::Table& t) {
-  topic_field(t, "topic", m.topic);
+  t("topic", m.topic);
   t.hex("incarnation", m.incarnation);
   t("wait_ms", m.wait_ms, kMirrorWaitMillisMax);
   t("absent", m.absent);
