@@ -236,19 +236,25 @@ Task<Result<void>> Metastore::Impl::write_once() {
   const Mutex::Guard guard = co_await store_lock.lock();
   const ViewPtr before = written, after = view;
   const bool sync = durable_wanted > durable;
-  auto job = [store = storage.store, before, after, sync]() -> Result<void> {
-    if (before != after) {
-      NARAD_TRY(store->commit(*before, *after));
-    }
-    if (!sync) return ok();
-    return store->checkpoint();
+  struct Outcome {
+    bool is_committed = false;
+    Result<void> done;
   };
-  const Result<void> done = co_await blocking(env, "metastore state", std::move(job));
-  if (!done) {
-    if (storage.store->sync_failed()) end_process(done.error());
-    co_return done;
+  auto job = [store = storage.store, before, after, sync]() -> Outcome {
+    if (before != after) {
+      if (Result<void> committed = store->commit(*before, *after); !committed)
+        return {false, std::move(committed)};
+    }
+    return {true, sync ? store->checkpoint() : ok()};
+  };
+  const Outcome outcome = co_await blocking(env, "metastore state", std::move(job));
+  // The next difference must start from these rows even if their checkpoint has failed. Otherwise
+  // it would not delete a row that only they have.
+  if (outcome.is_committed) written = after;
+  if (!outcome.done) {
+    if (storage.store->sync_failed()) end_process(outcome.done.error());
+    co_return outcome.done;
   }
-  written = after;
   if (sync) durable = after->applied;
   co_return ok();
 }

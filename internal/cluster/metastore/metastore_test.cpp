@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include <cerrno>
+
 #include "internal/cluster/metastore/commands_for_test.h"
 #include "internal/cluster/metastore/outcome.h"
 #include "internal/cluster/metastore/storage/storage.h"
@@ -79,6 +81,34 @@ TEST(Metastore, Proposal_IsVisibleWhenItAnswersAndAfterARestart) {
   EXPECT_TRUE(store->leader().is_self);
   EXPECT_EQ(store->leader().node, "n1");
   EXPECT_EQ(store->leader().term, 2u);
+  world.run(store->close());
+}
+
+TEST(Metastore, CheckpointFailsAfterItsCommit_ALaterDeletionIsStillStored) {
+  World world;
+  {
+    MetastoreOptions options = alone();
+    options.raft.snapshot_entries = 5;
+    auto store = std::move(world.run(Metastore::open(world.env, kDirectory, options)).value());
+    ASSERT_TRUE(world.run(store->propose(registration())));
+    world.settle();
+    const std::vector<std::string> names = world.disk.list(kDirectory).value();
+    for (const std::string& name : names) {
+      if (name.starts_with("state") && name.ends_with("-wal"))
+        world.disk.fail_call(sim::FsCall::pread, 1, true, EIO, name);
+    }
+    for (int i = 0; i < 8; ++i)
+      ASSERT_TRUE(world.run(create_topic(world.env, *store, spec(cat("t", i)))));
+    world.solo.sim.run_for(std::chrono::seconds(3));
+    ASSERT_GT(store->apply_stats().write_failures, 0U);
+    ASSERT_TRUE(world.run(delete_topic(*store, "t7")));
+    world.disk.clear_failures();
+    world.solo.sim.run_for(std::chrono::seconds(3));
+    world.run(store->close());
+  }
+  auto store = open(world);
+  EXPECT_TRUE(store->view()->topics.contains("t6"));
+  EXPECT_FALSE(store->view()->topics.contains("t7"));
   world.run(store->close());
 }
 
