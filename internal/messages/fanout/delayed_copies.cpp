@@ -46,7 +46,9 @@ Task<Result<void>> check_delayed_copies(Env& env, messages::Queues& queues,
   const std::int64_t longest_delay_ms =
       from.retention_ms == 0 ? kMessageDelayMax.count() : from.retention_ms - 1;
   if (retention_outlasts(child, longest_delay_ms)) co_return ok();
-  // This comes first, because it waits for the delayed messages that are still in a WAL.
+  // A delayed message that is still in a WAL is in no peek.
+  const messages::PurgeReport in_wals = co_await queues.undispatched(parent);
+  if (!in_wals.obstacles.empty()) co_return delays_unknown(from, child, in_wals.obstacles.front());
   const std::chrono::milliseconds upper_bound = co_await queues.retention_needed(parent);
   const Deadline until = Deadline::after(env, kDelaySearchTime);
   for (messages::PeekPlace place;;) {

@@ -86,7 +86,8 @@ class LossCounter {
   // A copy keeps the due time of its original, and so may expire before that.
   Task<void> count_delayed_in_parent() {
     const std::string& parent = risk_.parent->topic.name;
-    // This comes first, because it waits for the messages that are still in a WAL.
+    const messages::PurgeReport in_wals = co_await queues().undispatched(risk_.parent);
+    for (const std::string& obstacle : in_wals.obstacles) add_doubt(obstacle);
     const std::chrono::milliseconds needed = co_await queues().retention_needed(risk_.parent);
     const std::vector<ChildLag> lags = co_await reported_lags(parent);
     const auto lag = std::ranges::find(lags, topic_.name, &ChildLag::child);
