@@ -140,7 +140,8 @@ void Queue::settled_with_old_handle(Job& job, const Settlement& how, const Respo
 Promise Queue::promise_of_refusal(const Job& job, const Response& response) const {
   const bool has_one_left =
       settings_.deliveries_max > 0 && job.failures_max + 1 >= settings_.deliveries_max;
-  return response.status == 404 && has_one_left ? kNoFailureAdded : kTrueResponse;
+  return response.status == 404 && has_one_left && !is_expiring(job) ? kNoFailureAdded
+                                                                     : kTrueResponse;
 }
 
 void Queue::deleted(Job& job, const Response& response) {
